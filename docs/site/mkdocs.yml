@@ -72,8 +72,10 @@ nav:
       - docs/commands.md
       - docs/cli.md
       - docs/cli-reference.md
+      - docs/config.md
       - docs/errors.md
       - docs/limits.md
+      - docs/levels.md
       - CHANGELOG.md
       - SECURITY.md
   - Internals:
