@@ -31,7 +31,7 @@ var ofBacklogs = []fault{
 const (
 	backlogJob   = 1 << 10 // bytes
 	backlogBatch = 512     // jobs
-	backlogDepth = 96 * backlogBatch
+	backlogDepth = 176 * backlogBatch // more than the largest node keeps resident
 )
 
 func backlogPayload(job int) string { return strings.Repeat(fmt.Sprintf("%07d;", job), backlogJob/8) }
@@ -271,15 +271,15 @@ func cutPower(b *backlog) error {
 	return errors.Join(b.losePower(b.nodes[:voters]...), <-pushed)
 }
 
-// fillDisks leaves the nodes just less than their reserve, which grows with the other clients' data. Taking
+// fillDisks leaves the nodes just less than they need beside the ballast. Taking
 // the jobs then frees enough to end the refusal of pushes.
 func fillDisks(b *backlog) (err error) {
 	for _, n := range b.nodes[:voters] {
 		defer func() { err = errors.Join(err, n.disk.Heal()) }()
 	}
-	free := int64(280 << 20)
-	err = until(time.Minute, func() error {
-		free = max(free-8<<20, 160<<20)
+	free := int64(160 << 20)
+	err = until(4*time.Minute, func() error { // the other clients make this a worker's host, so the pushes first use up a loan
+		free = max(free-8<<20, 80<<20)
 		for _, n := range b.nodes[:voters] {
 			if err := n.disk.Full(free); err != nil {
 				return err
