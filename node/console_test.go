@@ -144,6 +144,9 @@ func TestConsole(t *testing.T) {
 		return strings.Count(list, " name=console ") == 2 && strings.Contains(list, " user=joe ")
 	})
 	operate("ACL", "DELUSER", "joe")
+	until(t, "joe's login has ended, and is no longer just denied everything", func() bool {
+		return strings.Count(operate("CLIENT", "LIST"), " name=console ") == 1
+	})
 	joe.ask("/api/command", `{"commands":[["PING"]]}`, 401, `{"error":"NOAUTH...`)
 	operate("CLIENT", "KILL", "USER", "default", "SKIPME", "yes")
 	b.ask("/api/command", `{"commands":[["PING"]]}`, 401, `{"error":"NOAUTH...`)
