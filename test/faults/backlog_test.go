@@ -29,8 +29,8 @@ var ofBacklogs = []fault{
 }
 
 const (
-	backlogJob   = 1 << 10 // bytes
-	backlogBatch = 512     // jobs
+	backlogJob   = 1 << 10            // bytes
+	backlogBatch = 512                // jobs
 	backlogDepth = 176 * backlogBatch // more than the largest node keeps resident
 )
 
