@@ -43,7 +43,7 @@ const (
 	saysFilters  = "It and KILL take the filters of Valkey 9"
 	saysLogs     = "The slow log keeps up to 10,000 entries, and the ACL log 1,000"
 	saysSaturate = "**BITFIELD** saturates a number near"
-	saysHuge     = "**INCREX** returns a number beyond the range of a double as a string"
+	saysHuge     = "a float outside the range of a double is returned as a string"
 	saysIndex    = "take an index beyond 32 bits for out of range"
 	saysSwap     = "Clients are told to flush their caches at SWAPDB"
 	saysCluster  = "**CLUSTER** shows one shard with all slots"
