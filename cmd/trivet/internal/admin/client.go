@@ -125,7 +125,8 @@ func isLoading(err error) bool { return err != nil && strings.HasPrefix(err.Erro
 func (c *Client) Connect(ctx context.Context) (*redis.Conn, string, error) {
 	var addr string
 	err := c.pastLoading(func(c *Client) (err error) {
-		if _, addr, err = c.do(ctx, "DBSIZE"); redis.IsPermissionError(err) {
+		// DBSIZE only tells whether the node is loading, so the user may lack it, and a Redis may have renamed it.
+		if _, addr, err = c.do(ctx, "DBSIZE"); redis.IsPermissionError(err) || redis.HasErrorPrefix(err, "unknown command") {
 			return nil
 		}
 		return err

@@ -144,3 +144,20 @@ func TestNodeThatIsLoadingIsSkipped(t *testing.T) {
 		t.Errorf("without another node: %v", err)
 	}
 }
+
+func TestConnectWithoutDBSize(t *testing.T) {
+	for reply, connects := range map[string]bool{
+		"-ERR unknown command 'DBSIZE', with args beginning with: \r\n":       true, // rename-command
+		"-NOPERM User ops has no permissions to run the 'dbsize' command\r\n": true,
+		"-NOAUTH Authentication required.\r\n":                                false,
+	} {
+		c := &Client{Addresses: []string{startFake(t, map[string]string{"DBSIZE": reply}).addr}}
+		conn, _, err := c.Connect(t.Context())
+		if (err == nil) != connects {
+			t.Errorf("after %q: %v", reply, err)
+		}
+		if err == nil {
+			conn.Close()
+		}
+	}
+}
