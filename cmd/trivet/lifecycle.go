@@ -23,7 +23,7 @@ const killTime = 5 * time.Second
 // serve runs a node until ctx ends or the node fails. Opening can take a long time, so if ctx ends
 // first, the process exits as if it had crashed. If the error wraps node.ErrRenew, main re-execs.
 func serve(ctx context.Context, cfg node.Config) error {
-	startGC := memory.TuneGC(cfg.Log)
+	memory.TuneGC(cfg.Log)(ctx)
 	cfg.Log.Info("trivet "+readBuild().String(), "name", cfg.Name, "data", cfg.DataDir)
 	var n *node.Node
 	opened := make(chan error, 1)
@@ -42,7 +42,6 @@ func serve(ctx context.Context, cfg node.Config) error {
 		}
 	}
 	process.NotifySystemd(daemon.SdNotifyReady, cfg.Log)
-	startGC(ctx)
 	starting, started := context.WithCancel(ctx)
 	defer started()
 	go reportStart(starting, n, cfg.Log)

@@ -199,6 +199,15 @@ func (d *Decoder) String() string {
 	return resp.Shared(d.Bytes(d.Uvarint()))
 }
 
+// Into is String for a caller that keeps nothing. It overwrites b, unless that is too small.
+func (d *Decoder) Into(b []byte) []byte {
+	n := d.Uvarint()
+	if n > uint64(cap(b)) {
+		return d.Bytes(n)
+	}
+	return d.full(b[:n])
+}
+
 // Value reads a value that Encoder.Value wrote.
 func (d *Decoder) Value() resp.Value {
 	n := d.Uvarint()

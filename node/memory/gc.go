@@ -48,9 +48,9 @@ var tuned atomic.Bool
 // TuneGC tunes the garbage collector for a process that runs one node. It derives the runtime's
 // memory limit from the cgroup's, and enables [CollectAfterSnapshot].
 //
-// Call TuneGC before opening the node, and start once the node is open. Until its context ends,
-// start adjusts GOGC to the heap size and load, and returns free memory to the operating system
-// when the process is idle. Neither helps while a snapshot loads, which creates no garbage.
+// Call TuneGC and start before opening the node, so that loading its snapshot leaves few gaps in
+// the heap. Until its context ends, start adjusts GOGC to the heap size and load, and returns free
+// memory to the operating system when the process is idle.
 //
 // GOMEMLIMIT and GOGC in the environment take precedence.
 func TuneGC(log *slog.Logger) (start func(context.Context)) {

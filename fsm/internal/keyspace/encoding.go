@@ -98,12 +98,32 @@ func EncodeValue(e *value.Encoder, o *Object, kind Kind) {
 	}
 }
 
-func decodeObject(d *value.Decoder) *Object {
-	o := &Object{Kind: Kind(d.Byte()), Due: DueAt(int64(d.Fixed64()), ""), Rev: d.Uvarint()}
+// A scratch holds the key that a Loader has just read, until Put has copied it. Garbage of the same sizes as the
+// copies would lie between them, and leave gaps in the heap.
+type scratch struct {
+	name   []byte
+	object Object
+	due    value.Deadline
+}
+
+// decode reads a key and its object, which last until the next call.
+func (s *scratch) decode(d *value.Decoder) ([]byte, *Object) {
+	s.name = d.Into(s.name)
+	s.object = Object{Kind: Kind(d.Byte())}
+	if s.due.At = int64(d.Fixed64()); s.due.At != 0 {
+		s.object.Due = &s.due
+	}
+	s.object.Rev = d.Uvarint()
+	decodeForm(d, &s.object)
+	return s.name, &s.object
+}
+
+// decodeForm is decodeValue for all the forms that a value may have in an image.
+func decodeForm(d *value.Decoder, o *Object) {
 	if form := o.Kind &^ coldForm; d.Image() && form != o.Kind {
 		o.Kind = form.plain()
 		o.hold(decodeColdValue(d, form))
-		return o
+		return
 	}
 	const epoch = 1 // in which a state begins, see Empty
 	if o.Kind == kindPagedString && d.Image() {
@@ -111,7 +131,6 @@ func decodeObject(d *value.Decoder) *Object {
 	} else {
 		decodeValue(d, o, epoch)
 	}
-	return o
 }
 
 // decodeValue reads the value of an object, whose kind is still that of the encoding.

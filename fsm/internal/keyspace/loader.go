@@ -6,6 +6,7 @@ import (
 	"math"
 
 	"github.com/trivetdb/trivet/fsm/value"
+	"github.com/trivetdb/trivet/resp"
 )
 
 // A Loader decodes keys into an empty keyspace in bounded memory. Make one with NewLoader.
@@ -19,6 +20,7 @@ type Loader struct {
 	squeezed bool  // not all fits, and the earlier keys were evicted too
 	read     [AllDBs]bool
 	due      []uint32 // memory for indexBlock
+	scratch  scratch
 }
 
 // A Space is the memory that a Loader may fill. The zero value is all of it.
@@ -133,6 +135,7 @@ func (d *Loader) added(k *DB, o *Object) {
 }
 
 // Database reads keys of one database, behind a mark that EncodeKeys wrote. Fault says what is wrong with an object, or returns "".
+// It must not keep its arguments.
 func (d *Loader) Database(mark byte, fault func(db int, key string, o *Object) string) {
 	s, db := d.into, int(mark)-1
 	if mark >= blocksMark && d.Image() {
@@ -150,12 +153,11 @@ func (d *Loader) Database(mark byte, fault func(db int, key string, o *Object) s
 		d.Fail("empty database")
 	}
 	for ; n > 0 && d.Err == nil; n-- {
-		key := []byte(d.String())
-		o := decodeObject(d.Decoder)
+		key, o := d.scratch.decode(d.Decoder)
 		if d.Err != nil {
 			return
 		}
-		switch why := fault(db, string(key), o); {
+		switch why := fault(db, resp.Shared(key), o); {
 		case why != "":
 			d.Fail("%s", why)
 			return
