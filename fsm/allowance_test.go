@@ -2,6 +2,7 @@ package fsm_test
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -81,4 +82,37 @@ func TestTakesKeepToTheAllowance(t *testing.T) {
 		left -= len(v.Elems)
 	}
 	c.verify()
+}
+
+// A copy of a resident value is evicted at once. That must not happen to one that is refused, nor again to one
+// that is applied a second time because a later entry is rolled back.
+func TestCopiesKeepToTheAllowance(t *testing.T) {
+	t.Parallel()
+	const memory, jobs, size = 16 << 20, 4500, 1000
+	for kind, add := range map[string]string{
+		"list":   "redis.call('RPUSH', 'q', job)",
+		"stream": "redis.call('XADD', 'q', '*', 'f', job)",
+		"hash":   "redis.call('HSET', 'q', i, job)",
+		"string": "redis.call('APPEND', 'q', job)",
+	} {
+		for _, copies := range []int{0, 1, 3, 6} {
+			m, store := coldMachine(t, memory)
+			m.State.SetEviction(fsm.Eviction{Store: store, Memory: 1 << 30})
+			m.Do(1, "EVAL", fmt.Sprintf("for i = 1, %d do local job = string.rep('j', %d) %s end", jobs, size, add), "0")
+			m.State.SetEviction(fsm.Eviction{Store: store, Memory: memory})
+			m.Do(1, "SETTINGS|DISK", strconv.Itoa(copies*jobs*size), "10")
+			accepted := 0
+			for i := range 8 {
+				if v := m.Do(1, "COPY", "q", strconv.Itoa(i)); v.Int == 1 {
+					accepted++
+				} else if !fsm.LacksRoom(v) {
+					t.Fatalf("%s: %+v", kind, v)
+				}
+			}
+			// The original may go to the disk as well.
+			if most := (accepted + 1) * jobs * size * 21 / 20; store.written > most || (accepted > 0) != (copies > 2) {
+				t.Errorf("%s, with space for %d copies: %d were made, and %d bytes written", kind, copies, accepted, store.written)
+			}
+		}
+	}
 }

@@ -54,7 +54,7 @@ func (t *undoWindow) add(s *State, index uint64, e Entry, steps int) {
 	}
 	t.bytes += int(max(t.before-s.Bytes(), 0))
 	if len(t.entries) >= maxWindowEntries || t.steps >= maxWindowSteps || t.bytes >= maxWindowBytes || s.store.Entry.EndsWindow ||
-		s.store.Keys.Undo.Len() >= maxWindowChanges || s.store.Level != t.start.Level {
+		s.store.Keys.Undo.Len() >= maxWindowChanges || s.store.Level != t.start.Level || s.store.Keys.EntryEvicted() {
 		t.end(s)
 	}
 }

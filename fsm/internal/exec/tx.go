@@ -163,13 +163,13 @@ func (tx *Tx) Convert(key []byte, o *keyspace.Object) *keyspace.Object {
 // the command has changed, and evicts that if the entry has loaded too much.
 func (tx *Tx) Settle(c *Command, args [][]byte) {
 	tx.st.Measure()
-	tx.st.Keys.EvictLoaded()
 	if tx.Cold {
 		tx.EndReads(c.Row, args)
 	}
 	if tx.st.Allowance.Holds(tx.Cold) {
 		tx.checkAllowance(c, args)
 	}
+	tx.st.Keys.EvictLoaded() // last, so that a command beyond the allowance writes nothing
 }
 
 // Edit returns the object at key for changing. O is what Get returned, and must not be

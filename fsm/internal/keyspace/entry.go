@@ -8,6 +8,7 @@ type entryEviction struct {
 	keys []warmKey // that have taken room
 
 	compacts bool // what it changes; see value.Compact
+	evicted  bool
 }
 
 type warmKey struct {
@@ -24,7 +25,7 @@ func (s *Keyspace) BeginEntry(smallest int) {
 	generation := (&Evictor{Memory: smallest}).generation()
 	s.evictions = evictionModel{generation: generation, next: s.written + generation}
 	z := s.sizes()
-	s.entry.compacts = s.Eviction.compacts(&z)
+	s.entry.compacts, s.entry.evicted = s.Eviction.compacts(&z), false
 	s.entry.reset(max(s.Eviction.Memory/ResidentShare-z.pinned-z.warm(), s.Eviction.generation()+s.Arriving))
 }
 
@@ -57,6 +58,9 @@ func (s *Keyspace) EvictLoaded() {
 	}
 }
 
+// EntryEvicted reports whether the last entry has used up its room. Applying it again would write all that again.
+func (s *Keyspace) EntryEvicted() bool { return s.entry.evicted }
+
 func (s *Keyspace) evictWritten() {
 	var keys []warmKey
 	seen, warm := map[warmKey]bool{}, 0
@@ -72,6 +76,7 @@ func (s *Keyspace) evictWritten() {
 		return
 	}
 	p := s.Eviction.evictAll(true, true)
+	s.entry.evicted = true
 	for _, w := range keys {
 		key := []byte(w.name)
 		if o := w.in.Get(key); p.wants(o.sizes()) {
