@@ -43,8 +43,12 @@ func measureBacklogs(ctx context.Context, b *bench, o options, dir string) error
 		b.run.Machine += "; a single node of trivet"
 	}
 	env.Machine = b.machine
-	env.Build = func(ctx context.Context, commit string) (string, error) {
-		return buildCommit(ctx, commit, filepath.Join(dir, "before"))
+	built := map[string]string{} // several scenarios may compare with a commit
+	env.Build = func(ctx context.Context, commit string) (_ string, err error) {
+		if built[commit] == "" {
+			built[commit], err = buildCommit(ctx, commit, filepath.Join(dir, fmt.Sprint("before", len(built))))
+		}
+		return built[commit], err
 	}
 	env.Goal = func(g report.Goal) {
 		b.run.Goals = append(b.run.Goals, g)
