@@ -23,14 +23,20 @@ def shout(name):
     return name.upper()
 
 
+def await_ack() -> None:
+    """The worker stores a task's result before it acknowledges the task."""
+    while redis.from_url(URL).exists(prefix + 'unacked'):
+        time.sleep(.05)
+
+
 if 'rpc' not in SETUP:
     with start_worker(app, perform_ping_check=False):
         task = shout.delay(1)
         task.get(timeout=60, propagate=False)
+        await_ack()
         edit(prefix + 'celery', task.id, ['done'], text='in shout', results=results, workers=1)
         assert app.AsyncResult(task.id).get(timeout=60) == 'DONE'
-        while redis.from_url(URL).exists(prefix + 'unacked'):  # the result can come first
-            time.sleep(.05)
+        await_ack()
     report(prefix + 'celery', job=task.id, state='completed', text='DONE', results=results)
 for name in 'celery', 'video':
     sent = [app.send_task('greet', ['needle'], queue=name, **options)
