@@ -1,5 +1,9 @@
 """Tasks of huey."""
 
+import os
+import random
+import time
+
 import ledger
 from huey import RedisHuey
 from redis.backoff import ExponentialBackoff
@@ -19,6 +23,17 @@ def connect():
 
 
 huey = connect()
+
+if 'RETRY' in os.environ:
+    # A worker asks whether a task is revoked after taking it, and drops it if the question fails: see docs/import.md.
+    # Some stall there, as on a busy machine, and all ask again, so a job that is lost was lost by a server.
+    is_revoked = huey.is_revoked
+
+    def ask_until_answered(*args):
+        time.sleep(1 if random.random() < 0.1 else 0)
+        return Retry(ExponentialBackoff(cap=0.5, base=0.02), 25).call_with_retry(lambda: is_revoked(*args), lambda _: None)
+
+    huey.is_revoked = ask_until_answered
 
 
 @huey.task()
