@@ -63,8 +63,13 @@ func drainFull(t *testing.T, short shortage, l library) {
 	if status := s.producers[0].ends(patience); status != 0 {
 		t.Fatalf("the first producer ended with status %d", status)
 	}
+	// A push of dramatiq that also removes a dead process from a sorted set counts as a move.
+	passes := 0
+	if l.name == dramatiq.name {
+		passes = 2
+	}
 	accepted := func(l *ledger) bool {
-		return slices.ContainsFunc(l.made, func(job string) bool { return strings.HasPrefix(job, "producer2-") })
+		return len(slices.DeleteFunc(slices.Clone(l.made), func(job string) bool { return !strings.HasPrefix(job, "producer2-") })) > passes
 	}
 
 	fill()
