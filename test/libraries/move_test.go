@@ -181,11 +181,17 @@ func (m *moving) awaitWork() {
 
 func (m *moving) trivet(args ...string) {
 	m.t.Helper()
-	m.awaitWork()
-	began := time.Now()
-	out, err := exec.CommandContext(m.t.Context(), cluster.Binary(m.t), append(args, "--addr", m.addr)...).CombinedOutput()
-	if m.t.Logf("trivet %s, %v:\n%s", args[0], time.Since(began), out[max(0, len(out)-*tail):]); err != nil {
-		m.t.Fatal(err)
+	for try := 1; ; try++ {
+		m.awaitWork()
+		began := time.Now()
+		out, err := exec.CommandContext(m.t.Context(), cluster.Binary(m.t), append(args, "--addr", m.addr)...).CombinedOutput()
+		if m.t.Logf("trivet %s, %v:\n%s", args[0], time.Since(began), out[max(0, len(out)-*tail):]); err == nil {
+			return
+		}
+		// On a busy machine a cutover may give up to save a job.
+		if try == 5 || !strings.Contains(string(out), "Celery workers take jobs") {
+			m.t.Fatal(err)
+		}
 	}
 }
 
