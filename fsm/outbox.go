@@ -111,6 +111,9 @@ func (s *State) Effects() Effects { return s.store.Recorder.Effects() }
 // entry's Effects are empty and Last. The state is the same either way. A decoded state has no limit.
 func (s *State) LimitEffects(hasRoom func(bytes int) bool) { s.store.Recorder.HasRoom = hasRoom }
 
+// PopsInTransit returns the number of pops that may not have been delivered.
+func (s *State) PopsInTransit() int { return len(s.store.Deliveries.List) }
+
 // Undelivered returns the origins that have popped elements which may not have been delivered.
 func (s *State) Undelivered() (found []Origin) {
 	for i := range s.store.Deliveries.List {

@@ -118,7 +118,7 @@ func (r *reporter) local() server.Status {
 	s.Link, s.Feed = r.external.status()
 	s.IgnoredPrimary = r.external.standby.ignored()
 	s.ExpiredKeys, s.EvictedKeys, s.DataBytes = sum.Expired, sum.Evicted, sum.Bytes
-	s.ExpiringHashes, s.ExpiredFields = sum.ExpiringHashes, sum.ExpiredFields
+	s.ExpiringHashes, s.ExpiredFields, s.PopsInTransit = sum.ExpiringHashes, sum.ExpiredFields, sum.PopsInTransit
 	return s
 }
 

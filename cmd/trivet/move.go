@@ -140,11 +140,11 @@ command, it says which side is writable. See docs/import.md.`,
 	cmd.Flags().StringVar(&c.Switch.Command, "switch", "", "shell command that sends new connections to the new primary; it runs before clients are disconnected (default: none)")
 	cmd.Flags().DurationVar(&c.Switch.Timeout, "switch-timeout", 30*time.Second, "how long the --switch command may take")
 	cmd.Flags().BoolVar(&c.Finish, "finish", false, "complete a cutover that was killed after it had made the new primary writable (default false)")
-	cmd.Flags().DurationVar(&c.Timeout, "timeout", 5*time.Second, "how long to wait for the replica before giving up")
+	cmd.Flags().DurationVar(&c.Timeout, "timeout", 5*time.Second, "how long to wait for the replica, and for jobs on their way to workers, before giving up")
 	cmd.Flags().BoolVar(&c.Abort, "abort", false, "undo a cutover that was killed before it had made the new primary writable (default false)")
 	cmd.Flags().StringVar(&sentinel, "sentinel", "", "URL of a Sentinel that watches the Redis; all its Sentinels forget the group, or with --back watch it again (default: none)")
 	cmd.Flags().BoolVar(&c.SkipUsers, "skip-users", false, "copy no users, and go on although clients could not log in at the new primary as they do now (default false)")
-	cmd.Flags().BoolVar(&c.Force, "force", false, "go on although leased or delayed jobs stay behind, the old primary loses late writes, or the --reverse address seems wrong (default false)")
+	cmd.Flags().BoolVar(&c.Force, "force", false, "go on although leased or delayed jobs stay behind, workers may lose jobs, the old primary loses late writes, or the --reverse address seems wrong (default false)")
 	options := addDryRunFlag(cmd)
 	cmd.PreRunE = func(*cobra.Command, []string) (err error) {
 		switch host, port, _ := net.SplitHostPort(c.Reverse); {

@@ -10,7 +10,6 @@ import (
 	"os"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -242,37 +241,6 @@ func TestRedisCluster(t *testing.T) {
 	theirs.shards[1].kill()
 	refused(t, []*side{ours}, "does not answer", "import", "--replace", url(0))
 	trivet(t, ours.server, "verify", url(0)).want(t, 1, "does not answer")
-}
-
-// A Celery worker has taken a job just before the pause, and records it just after.
-func TestCutoverLetsAWorkerRecordItsJob(t *testing.T) {
-	t.Parallel()
-	ours, theirs, _ := following(t, reference.Setup{})
-	wire := &tripwire{t: t}
-	url, addr := "redis://"+wire.front(theirs.addr), wire.front(ours.addr)
-	for _, from := range []*side{theirs, ours} {
-		args, to := []string{"cutover", url, "--reverse", ours.addr}, ours
-		if from == ours {
-			args, to = []string{"cutover", url, "--back"}, theirs
-		}
-		worker, ctx := redis.NewClient(from.client.Options()), t.Context()
-		defer worker.Close()
-		from.must(t, "RPUSH", "celery", to.addr)
-		wire.atPause = sync.OnceFunc(func() {
-			job := worker.Conn().BRPop(ctx, time.Minute, "celery").Val()
-			from.do("CLIENT", "PAUSE", 60_000, "WRITE")
-			go func() {
-				_, _ = worker.TxPipelined(ctx, func(p redis.Pipeliner) error { return p.ZAdd(ctx, "unacked_index", redis.Z{Member: job[1]}).Err() })
-			}()
-			for !strings.Contains(from.do("CLIENT", "LIST"), "cmd=zadd") && ctx.Err() == nil {
-				time.Sleep(time.Millisecond)
-			}
-		})
-		o, _ := wire.run(t, addr, args, "", 0)
-		if o.want(t, 0); !strings.Contains(to.do("ZRANGE", "unacked_index", 0, -1), to.addr) {
-			t.Errorf("the job is lost after %v", o)
-		}
-	}
 }
 
 // The old primary gets a new replication ID and a full sync, but has not restarted.

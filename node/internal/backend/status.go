@@ -98,6 +98,7 @@ type Status struct {
 	// These are only for INFO.
 	ExpiringHashes [fsm.Databases]int `json:"-"` // by database, the hashes with fields that expire
 	ExpiredFields  uint64             `json:"-"`
+	PopsInTransit  int                `json:"-"`
 }
 
 // A ClusterStatus is what RAFT STATUS answers, as JSON.

@@ -12,6 +12,7 @@ type Summary struct {
 	ExpiredFields  uint64 // see fsm.State.ExpiredFields
 	Evicted        uint64 // see fsm.State.Evicted
 	Overruns       uint64 // see fsm.State.Overruns
+	PopsInTransit  int    // see fsm.State.PopsInTransit
 	Hold           fsm.Hold
 	Footprint      fsm.Footprint
 	Link           fsm.Link
@@ -30,7 +31,7 @@ type allowance struct {
 
 func summarize(s *fsm.State) Summary {
 	sum := Summary{Bytes: s.Bytes(), MaxMemory: s.Settings().MaxMemory(), Expired: s.Expired(), Overruns: s.Overruns(), changes: s.Changes()}
-	sum.Footprint, sum.ExpiredFields, sum.Hold = s.Footprint(), s.ExpiredFields(), s.Hold()
+	sum.Footprint, sum.ExpiredFields, sum.Hold, sum.PopsInTransit = s.Footprint(), s.ExpiredFields(), s.Hold(), s.PopsInTransit()
 	sum.allowance.spent, sum.allowance.left, sum.allowance.holds = s.Allowance()
 	sum.allowance.made, sum.allowance.early = s.Grant()
 	sum.Link, sum.Feed, sum.Evicted, sum.Settings = s.Link(), s.Feed(), s.Evicted(), s.Settings()

@@ -29,7 +29,7 @@ type Cutover struct {
 	// Finish does what follows the promotion, and Abort undoes what precedes it, for a cutover that was killed.
 	Finish, Abort bool
 	SkipUsers     bool // go on although clients could not log in at the new primary
-	Force         bool // go on although jobs stay behind, or Reverse seems wrong
+	Force         bool // go on although jobs stay behind or are lost, or Reverse seems wrong
 
 	from, to *Side
 	plan     plan

@@ -2,6 +2,8 @@ package move
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,7 +13,7 @@ import (
 // A Celery worker takes a job with BRPOP, and then records it on another connection. A pause between the two holds
 // the second write, and the job is lost with that connection. So a paused side lets such writes through first.
 const (
-	// drainTime limits how much longer the pause gets for that.
+	// drainTime is how long it does that.
 	drainTime = 2 * time.Second
 	// drainStep is how long workers get to send their next command.
 	drainStep = 20 * time.Millisecond
@@ -28,36 +30,76 @@ func (c connection) hasJob() bool {
 	return c.pops() && !c.waits() && idle <= 1
 }
 
-// ofCelery recognizes a worker's subscription to its commands, and the transaction that records a job.
-func (c connection) ofCelery() bool {
-	return c["psub"] != "0" || c["cmd"] == "zadd" && c.waits() && strings.Contains(c["flags"], "x")
+// records reports whether the pause holds one of the transactions with which a Celery worker records a job or its end.
+func (c connection) records() bool {
+	return (c["cmd"] == "zadd" || c["cmd"] == "zrem") && c.waits() && strings.Contains(c["flags"], "x")
 }
 
-// drain lifts the pause for a moment, as often as workers wait to record a job. It first disconnects those that wait
-// for one, or they would take the next. The side is paused when it returns nil.
+// ofCelery also recognizes a worker's subscription to its commands.
+func (c connection) ofCelery() bool { return c["psub"] != "0" || c.records() }
+
+// errWouldLose is part of the errors that --force overrides.
+var errWouldLose = errors.New("add --force to risk losing jobs")
+
+// drain lifts the pause for a moment, as often as workers wait to record a job. The side is paused when it returns
+// nil or errWouldLose.
 func (s *Side) drain(ctx context.Context, pause func(context.Context) error) error {
-	for began, stepped := time.Now(), time.Now(); time.Since(began) < drainTime && time.Since(stepped) < drainPatience; {
+	for began, lifted := time.Now(), time.Now(); ; time.Sleep(drainStep) {
+		patient := time.Since(lifted) < drainPatience
 		all := s.connections(ctx)
-		if !slices.ContainsFunc(all, connection.hasJob) {
+		held := slices.ContainsFunc(all, connection.ofCelery) && slices.ContainsFunc(all, func(c connection) bool { return c.waits() && !c.pops() })
+		switch {
+		case !slices.ContainsFunc(all, connection.hasJob):
 			return nil
-		}
-		if slices.ContainsFunc(all, connection.ofCelery) && slices.ContainsFunc(all, func(c connection) bool { return c.waits() && !c.pops() }) {
-			pipe := s.client.Pipeline()
-			for _, c := range all {
-				if c.pops() && c.waits() {
-					pipe.Do(ctx, "CLIENT", "KILL", "ID", c["id"])
-				}
-			}
-			pipe.Do(ctx, "CLIENT", "UNPAUSE")
-			if _, err := pipe.Exec(ctx); err != nil {
-				return s.fail("CLIENT", err)
+		case held && time.Since(began) < drainTime:
+			if err := s.liftPause(ctx, all); err != nil {
+				return err
 			}
 			if err := pause(ctx); err != nil {
 				return err
 			}
-			stepped = time.Now()
+			lifted = time.Now()
+		case slices.ContainsFunc(all, connection.records):
+			return fmt.Errorf("the Celery workers take jobs faster than the pause can stop them: "+
+				"stop them, run the cutover on a machine nearer to %v, or %w", s, errWouldLose)
+		case !patient:
+			return nil
 		}
-		time.Sleep(drainStep)
+	}
+}
+
+// liftPause first disconnects the workers that wait for a job, or they would take the next.
+func (s *Side) liftPause(ctx context.Context, all []connection) error {
+	pipe := s.client.Pipeline()
+	for _, c := range all {
+		switch {
+		case !c.pops() || !c.waits():
+		case s.trivet: // a pop that began before the pause may have been answered meanwhile
+			pipe.Do(ctx, "CLIENT", "KILL", "ID", c["id"], "FLAGS", "b")
+		default:
+			pipe.Do(ctx, "CLIENT", "KILL", "ID", c["id"])
+		}
+	}
+	pipe.Do(ctx, "CLIENT", "UNPAUSE")
+	if _, err := pipe.Exec(ctx); err != nil {
+		return s.fail("CLIENT", err)
+	}
+	return nil
+}
+
+// awaitDeliveries waits until every job that a paused cluster has handed out has reached its worker or has returned to
+// its queue. The cluster forgets the others when it begins to follow.
+func (s *Side) awaitDeliveries(ctx context.Context, within time.Duration) error {
+	for end := time.Now().Add(within); s.trivet; time.Sleep(drainStep) {
+		text, err := s.report(ctx, "INFO", "stats")
+		pops := parseFields(text).number("pops_in_transit")
+		switch {
+		case err != nil || pops <= 0: // older versions do not say
+			return err
+		case time.Now().After(end):
+			return fmt.Errorf("%v has answered %s whose jobs have not reached their workers. They return to their queues within 30 s: "+
+				"try again then, or %w", s, count(pops, "pop"), errWouldLose)
+		}
 	}
 	return nil
 }

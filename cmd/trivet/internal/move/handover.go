@@ -120,13 +120,15 @@ func (c *Cutover) act(ctx context.Context, stop, promoted steps) error {
 // write follows.
 func (c *Cutover) pause(ctx context.Context) error {
 	hold := func(ctx context.Context) error {
-		return c.from.do(ctx, "CLIENT", "PAUSE", (2*c.Timeout + settleTime + c.Switch.Timeout).Milliseconds(), "WRITE")
+		return c.from.do(ctx, "CLIENT", "PAUSE", (3*c.Timeout + settleTime + c.Switch.Timeout).Milliseconds(), "WRITE")
 	}
 	err := hold(ctx)
 	if err == nil && !c.from.follows {
-		err = c.from.drain(ctx, hold)
+		if err = c.from.drain(ctx, hold); err == nil {
+			err = c.from.awaitDeliveries(ctx, c.Timeout)
+		}
 	}
-	if err != nil {
+	if err != nil && (!c.Force || !errors.Is(err, errWouldLose)) {
 		return err
 	}
 	return catchUp(ctx, c.from, c.to, c.Timeout)
