@@ -20,7 +20,7 @@ type event struct {
 	only        string                              // what an error must begin with that a client of trivet sees; "" for any
 	kit         bool                                // needs a kit
 	long        bool                                // is run where --only names it
-	timeout     time.Duration                       // of the whole event; 0 for half an hour
+	timeout     time.Duration                       // of run and after; 0 for half an hour
 	before      func(context.Context, *suite) error // prepares it, while nobody writes
 	after       func(context.Context, *suite) error // clears up, while nobody writes
 }

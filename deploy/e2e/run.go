@@ -143,14 +143,16 @@ func (s *suite) rest(ctx context.Context) error {
 // happen lets one event happen under load, and judges what clients saw. whole
 // is false where the cluster cannot be used for the next.
 func (s *suite) happen(ctx context.Context, e event) (whole bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, cmp.Or(e.timeout, 30*time.Minute))
-	defer cancel()
 	s.say("%s: %s", e.name, e.about)
 	if e.before != nil {
-		if err := e.before(ctx, s); err != nil {
+		preparing, cancel := context.WithTimeout(ctx, 2*time.Hour) // the first run builds images, and KEDA
+		defer cancel()
+		if err := e.before(preparing, s); err != nil {
 			return false, err
 		}
 	}
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(e.timeout, 30*time.Minute))
+	defer cancel()
 	s.parts = load.Report{}
 	if _, err := s.writer.next(ctx, e.name); err != nil {
 		return false, err
