@@ -47,7 +47,7 @@ func TestFullDiskKeepsRoomForSnapshots(t *testing.T) {
 func TestFullFollowerTakesSnapshot(t *testing.T) {
 	t.Parallel()
 	const before = 200
-	for _, after := range []int{before / 8, before, before * 3 / 2} {
+	for _, after := range []int{before / 8, before, before * 21 / 10} { // the last is more than the ballast and a log of varying size make room for
 		t.Run(fmt.Sprint(after), func(t *testing.T) {
 			t.Parallel()
 			simulate(t, func(t *testing.T) {
