@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -76,8 +77,9 @@ func TestCandidateForgetsLeader(t *testing.T) {
 		c.isolate(n)
 		n.Campaign()
 		time.Sleep(10 * time.Millisecond)
+		synctest.Wait() // no time may pass from here, or the workaround could act first
 		n.deliver(&raft.AppendEntriesRequest{RPCHeader: leader.header(), Term: n.Term()})
-		time.Sleep(time.Millisecond)
+		synctest.Wait()
 		if _, id := n.raft.LeaderWithID(); string(id) != leader.id || n.raft.State() != raft.Candidate {
 			t.Fatalf("a %v with the leader %q: Raft may no longer need the workaround", n.raft.State(), id)
 		}
