@@ -3,7 +3,9 @@ package store
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -12,6 +14,11 @@ import (
 
 // asideName is the prefix of directories with damaged data.
 const asideName = "damaged-"
+
+// damageName is discardName for damaged data. Without it, a crash could leave the old identity with the new, empty stores.
+func damageName(id Identity) string { return fmt.Sprintf("aside-%016x", id.ID) }
+
+var errHalfAside = fmt.Errorf("%w: an earlier start had begun to set it aside", ErrDamaged)
 
 // openAnew sets the damaged contents of a directory aside, within it, and opens the
 // directory as that of a new node of the same cluster. The new node has another ID and no
@@ -27,18 +34,22 @@ func openAnew(opts Options, damage error) (*Dir, error) {
 	if err != nil {
 		return nil, err
 	}
-	err = errors.Join(setAside(files, opts.Path, filepath.Join(opts.Path, asideName+time.Now().UTC().Format("20060102T150405.000"))), held.Close())
+	err = errors.Join(setAside(files, opts.Path, filepath.Join(opts.Path, asideName+time.Now().UTC().Format("20060102T150405.000")), old), held.Close())
 	if err != nil {
 		return nil, errors.Join(damage, fmt.Errorf("set it aside: %w", err))
 	}
 	opts.Log.Error("the data is damaged; setting it aside and rejoining the cluster as a new member", "err", damage, "cluster", old.Cluster)
-	return open(opts, &old)
+	d, err := open(opts, &old)
+	if err == nil {
+		_ = files.RemoveAll(filepath.Join(opts.Path, damageName(old))) // it is void anyway
+	}
+	return d, err
 }
 
 // setAside moves all but the identity, the lock, the peer secrets and any evidence, and copies the
 // identity. That stays in place until a new one replaces it. Without it the directory would look
 // like a new one, which may found another cluster.
-func setAside(files vfs.FS, path, to string) error {
+func setAside(files vfs.FS, path, to string, old Identity) error {
 	if err := files.RemoveAll(filepath.Join(path, ballastName)); err != nil {
 		return err
 	}
@@ -46,6 +57,10 @@ func setAside(files vfs.FS, path, to string) error {
 	if err != nil {
 		return err
 	}
+	if err := mark(files, path, damageName(old)); err != nil {
+		return err
+	}
+	entries = slices.DeleteFunc(entries, func(e fs.DirEntry) bool { return e.Name() == damageName(old) })
 	if err := files.MkdirAll(to, 0o700); err != nil {
 		return err
 	}

@@ -108,7 +108,11 @@ func Open(opts Options) (*Dir, error) {
 	if old := marked(opts, discardName); old != nil {
 		return openDiscarded(opts, old)
 	}
-	d, err := open(opts, nil)
+	var d *Dir
+	err := errHalfAside
+	if marked(opts, damageName) == nil {
+		d, err = open(opts, nil)
+	}
 	if opts.SetAside && errors.Is(err, ErrDamaged) {
 		return openAnew(opts, err)
 	}

@@ -31,15 +31,15 @@ func (d *Dir) Discard() error {
 	if err := d.files.RemoveAll(filepath.Join(d.EvidencePath(), discardedName)); err != nil {
 		return err
 	}
-	return d.mark(discardName)
+	return mark(d.files, string(d.at), discardName(d.Identity()))
 }
 
-// mark durably creates the file of Discard or Erase.
-func (d *Dir) mark(name func(Identity) string) error {
-	if err := vfs.WriteFile(d.files, d.at.join(name(d.Identity())), nil); err != nil {
+// mark durably creates an empty file.
+func mark(files vfs.FS, path, name string) error {
+	if err := vfs.WriteFile(files, filepath.Join(path, name), nil); err != nil {
 		return err
 	}
-	return d.files.SyncDir(string(d.at))
+	return files.SyncDir(path)
 }
 
 // eraseName is discardName for Erase.
@@ -47,7 +47,7 @@ func eraseName(id Identity) string { return fmt.Sprintf("erase-%016x", id.ID) }
 
 // Erase is Discard for data that are merely outdated, and whose space is needed. They are deleted, except for
 // the segments that the leader has offered: on a full cluster, a node that had to copy them all again might never catch up.
-func (d *Dir) Erase() error { return d.mark(eraseName) }
+func (d *Dir) Erase() error { return mark(d.files, string(d.at), eraseName(d.Identity())) }
 
 // openErased carries out Erase.
 func openErased(opts Options, old *Identity) (*Dir, error) {
@@ -60,7 +60,7 @@ func openErased(opts Options, old *Identity) (*Dir, error) {
 	return d, nil
 }
 
-// marked returns the identity of a directory that has the file of Discard or Erase, or nil. Errors are
+// marked returns the identity of a directory that has such a file, or nil. Errors are
 // left for open to find.
 func marked(opts Options, name func(Identity) string) *Identity {
 	id, found, err := readIdentity(opts.Host.FS, opts.Path)
