@@ -60,6 +60,8 @@ type alone struct {
 	linearizable []bool   // of the reads
 	caughtUp     bool     // for a linearizable one that is next
 	asked        []string // of the cluster
+
+	beforeQueue func() // called with mu held; may be nil
 }
 
 func newAlone() *alone { return &alone{state: fsm.NewStateAt(fsm.NewestLevel)} }
@@ -285,7 +287,12 @@ type standing struct {
 
 func (a *alone) Queue(_ int, _ fsm.Wait, turn func(first bool)) Place {
 	p := &standing{a, turn}
-	a.set(func() { a.queue = append(a.queue, p) })
+	a.set(func() {
+		if a.beforeQueue != nil {
+			a.beforeQueue()
+		}
+		a.queue = append(a.queue, p)
+	})
 	turn(true)
 	return p
 }

@@ -123,7 +123,6 @@ func (s *session) block(r *row, args [][]byte, typed []bool) (v resp.Value, bega
 			return v, began, err
 		}
 	}
-	defer s.enterBlocked(b)()
 	return b.wait(w)
 }
 
@@ -163,6 +162,7 @@ func (b *blocked) wait(w fsm.Wait) (v resp.Value, began time.Time, err error) {
 		return resp.Nil, time.Now(), err
 	}
 	place := b.s.srv.opts.Backend.Queue(b.s.who.db, w, b.turn)
+	defer b.s.enterBlocked(b)() // not earlier, or a client that sees it blocked could overtake it
 	defer place.Leave()
 	defer b.place.end()
 	for {

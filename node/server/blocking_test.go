@@ -45,6 +45,20 @@ func TestBlockingTimeouts(t *testing.T) {
 	})
 }
 
+// A client that connects when another shows as blocked must come after it.
+func TestBlockedOnlyOnceInLine(t *testing.T) {
+	f := start(t, Options{})
+	f.node.set(func() {
+		f.node.beforeQueue = func() {
+			if f.counts.Blocked.Load() > 0 {
+				t.Error("the client counts as blocked before it has a place")
+			}
+		}
+	})
+	dial(t, f.redis).send("BLPOP q 0\r\n")
+	f.awaitBlocked(1)
+}
+
 func TestBlockingServed(t *testing.T) {
 	f := start(t, Options{})
 	w, other := dial(t, f.redis), dial(t, f.redis)
