@@ -74,21 +74,41 @@ func TestCutoverLetsAWorkerRecordItsJob(t *testing.T) {
 	}
 }
 
-// A worker has stopped reading in the middle of a job, which the cluster still owes to its queue.
-func TestCutoverWaitsForJobsInTransit(t *testing.T) {
-	t.Parallel()
-	ours, theirs, _ := following(t, reference.Setup{})
+// stalledWorker stops reading in the middle of a job, which the cluster then still owes to its queue.
+func stalledWorker(t *testing.T, ours, theirs *side) net.Conn {
 	trivet(t, ours.server, "cutover", theirs.url(), "--reverse", ours.addr).want(t, 0)
 	ours.must(t, "RPUSH", "large", strings.Repeat("x", 16<<20))
 	worker, err := net.Dial("tcp", ours.addr)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer worker.Close()
+	t.Cleanup(func() { worker.Close() })
 	fmt.Fprint(worker, "BRPOP large 0\r\n")
 	reference.Until(t, "Redis has the pop", func(context.Context) bool {
 		return ours.do("LLEN", "large") == "0" && ours.info("feed_offset") == theirs.info("master_repl_offset")
 	})
+	return worker
+}
+
+func TestForcedCutoverNamesItsRisks(t *testing.T) {
+	t.Parallel()
+	ours, theirs, _ := following(t, reference.Setup{})
+	stalledWorker(t, ours, theirs)
+	wire, worker := &tripwire{t: t}, &celeryWorker{t: t, at: ours}
+	wire.atPause = func() {
+		if worker.taken == 0 || strings.Contains(wire.seen[len(wire.seen)-1], "UNPAUSE") {
+			worker.take()
+		}
+	}
+	args := []string{"cutover", "redis://" + wire.front(theirs.addr), "--back", "--force", "--timeout", "3s"}
+	o, _ := wire.run(t, wire.front(ours.addr), args, "", 0)
+	o.want(t, 0, "Jobs may be lost", "Celery workers", "not reached their workers")
+}
+
+func TestCutoverWaitsForJobsInTransit(t *testing.T) {
+	t.Parallel()
+	ours, theirs, _ := following(t, reference.Setup{})
+	worker := stalledWorker(t, ours, theirs)
 	trivet(t, ours.server, "cutover", theirs.url(), "--back", "--timeout", "2s").want(t, 1, "1 pop whose", "undone")
 
 	worker.Close()

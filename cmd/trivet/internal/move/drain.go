@@ -2,7 +2,6 @@ package move
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -38,11 +37,15 @@ func (c connection) records() bool {
 // ofCelery also recognizes a worker's subscription to its commands.
 func (c connection) ofCelery() bool { return c["psub"] != "0" || c.records() }
 
-// errWouldLose is part of the errors that --force overrides.
-var errWouldLose = errors.New("add --force to risk losing jobs")
+// A riskError is an error that --force overrides.
+type riskError struct{ cause, remedy string }
+
+func (e riskError) Error() string {
+	return e.cause + ": " + e.remedy + ", or add --force to risk losing jobs"
+}
 
 // drain lifts the pause for a moment, as often as workers wait to record a job. The side is paused when it returns
-// nil or errWouldLose.
+// nil or a riskError.
 func (s *Side) drain(ctx context.Context, pause func(context.Context) error) error {
 	for began, lifted := time.Now(), time.Now(); ; time.Sleep(drainStep) {
 		patient := time.Since(lifted) < drainPatience
@@ -60,8 +63,8 @@ func (s *Side) drain(ctx context.Context, pause func(context.Context) error) err
 			}
 			lifted = time.Now()
 		case slices.ContainsFunc(all, connection.records):
-			return fmt.Errorf("the Celery workers take jobs faster than the pause can stop them: "+
-				"stop them, run the cutover on a machine nearer to %v, or %w", s, errWouldLose)
+			return riskError{"the Celery workers take jobs faster than the pause can stop them",
+				fmt.Sprintf("stop them, run the cutover on a machine nearer to %v", s)}
 		case !patient:
 			return nil
 		}
@@ -97,8 +100,8 @@ func (s *Side) awaitDeliveries(ctx context.Context, within time.Duration) error 
 		case err != nil || pops <= 0: // older versions do not say
 			return err
 		case time.Now().After(end):
-			return fmt.Errorf("%v has answered %s whose jobs have not reached their workers. They return to their queues within 30 s: "+
-				"try again then, or %w", s, count(pops, "pop"), errWouldLose)
+			return riskError{fmt.Sprintf("%v has answered %s whose jobs have not reached their workers", s, count(pops, "pop")),
+				"try again in 30 s, when they have returned to their queues"}
 		}
 	}
 	return nil

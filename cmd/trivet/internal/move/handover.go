@@ -124,14 +124,24 @@ func (c *Cutover) pause(ctx context.Context) error {
 	}
 	err := hold(ctx)
 	if err == nil && !c.from.follows {
-		if err = c.from.drain(ctx, hold); err == nil {
-			err = c.from.awaitDeliveries(ctx, c.Timeout)
+		if err = c.override(c.from.drain(ctx, hold)); err == nil {
+			err = c.override(c.from.awaitDeliveries(ctx, c.Timeout))
 		}
 	}
-	if err != nil && (!c.Force || !errors.Is(err, errWouldLose)) {
+	if err != nil {
 		return err
 	}
 	return catchUp(ctx, c.from, c.to, c.Timeout)
+}
+
+// override turns a riskError into a note if --force is given, and returns any other error.
+func (c *Cutover) override(err error) error {
+	var risk riskError
+	if !c.Force || !errors.As(err, &risk) {
+		return err
+	}
+	c.notes = append(c.notes, "Jobs may be lost: "+risk.cause+".")
+	return nil
 }
 
 // fence uses an endless pause for a Redis, which checks all other ways of refusing a write before it looks at
