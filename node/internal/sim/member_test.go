@@ -79,6 +79,16 @@ func (m *member) run(p *process) {
 	case <-p.stop:
 		ctx, cancel := context.WithTimeout(context.Background(), stopWithin)
 		defer cancel()
+		go func() { // a node that is stopping still answers its leader, and may find that it has outgrown its disk
+			select {
+			case err := <-n.Fatal():
+				if errors.Is(err, consensus.ErrOutgrown) {
+					p.note(kindRun, "while stopping: %v", err)
+					m.setForfeit(true)
+				}
+			case <-ctx.Done():
+			}
+		}()
 		p.note(kindRun, "has stopped: %v", n.Close(ctx))
 	}
 }
