@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
@@ -52,6 +53,8 @@ type blocked struct {
 	firm  bool      // CLIENT UNBLOCK has no effect
 	wake  chan struct{}
 	place turnPlace
+
+	writing atomic.Bool // the command is on its way through the log, or has been served
 
 	mu      sync.Mutex // guards what follows
 	reading bool       // the session reads from the connection, up to a deadline
@@ -187,14 +190,15 @@ func (b *blocked) wait(w fsm.Wait) (v resp.Value, began time.Time, err error) {
 	}
 }
 
-// try has the command applied. Without a leader it finds nothing. A woken client gets null
-// instead of WRONGTYPE if the key has changed its type, as in Redis (TX|WOKEN). All errors
-// but ErrNoLeader end the session.
+// try has the command applied. Without a leader, or in a pause, it finds nothing.
+// A woken client gets null instead of WRONGTYPE if the key has changed its type, as in
+// Redis (TX|WOKEN). All errors but ErrNoLeader end the session.
 func (b *blocked) try(woken bool) (v resp.Value, _ error) {
 	s := b.s
 	defer func() {
 		if nullOf(v) { // or they follow the reply; see finish
 			s.releasePushes()
+			b.writing.Store(false)
 		}
 	}()
 	if fail := s.permit(b.row, b.args); fail.IsError() {
@@ -207,6 +211,11 @@ func (b *blocked) try(woken bool) (v resp.Value, _ error) {
 			return resp.Nil, nil
 		}
 		return v, err
+	}
+	if !s.srv.pause.admits(b) {
+		b.place.Leave()
+		_ = task.Sleep(s.ctx, reclaimPause) // the turn comes again at once
+		return resp.Nil, nil
 	}
 	group := groups.Get().(*fsm.Group)
 	if woken {

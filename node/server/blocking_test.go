@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/trivetdb/trivet/fsm"
 )
 
 const nullArray = "*-1\r\n"
@@ -57,6 +59,46 @@ func TestBlockedOnlyOnceInLine(t *testing.T) {
 	})
 	dial(t, f.redis).send("BLPOP q 0\r\n")
 	f.awaitBlocked(1)
+}
+
+// A cutover relies on both: a pause serves nobody, and CLIENT LIST shows who got ahead of it.
+func TestPauseHoldsBlockedClients(t *testing.T) {
+	for _, line := range []string{"BRPOP q 0", "BLMOVE q to LEFT LEFT 0", "BLMPOP 0 1 q LEFT"} {
+		synctest.Test(t, func(t *testing.T) {
+			f := startInMemory(t, Options{})
+			w, op := f.dial(f.redis), f.dial(f.redis)
+			waits := func() bool { return strings.Contains(op.value("CLIENT LIST").Str, " flags=b ") }
+			w.send(line + "\r\n")
+			synctest.Wait()
+
+			hold := make(chan struct{})
+			f.node.set(func() { f.node.hold = hold })
+			f.node.queue[0].turn(false)
+			synctest.Wait()
+			op.ask("CLIENT PAUSE 100000 WRITE", "+OK\r\n")
+			if waits() {
+				t.Errorf("%s is under way, but shows as blocked", line)
+			}
+			close(hold)
+			synctest.Wait()
+
+			var push fsm.Group // one that was under way, too
+			push.Add(fsm.Lookup("RPUSH"), [][]byte{nil, []byte("q"), []byte("job")}, nil)
+			if _, _, err := f.node.Write(t.Context(), 0, &push); err != nil {
+				t.Fatal(err)
+			}
+			synctest.Wait()
+			if !waits() || op.value("LLEN q").Int != 1 {
+				t.Fatalf("%s was served during the pause", line)
+			}
+			op.ask("CLIENT UNPAUSE", "+OK\r\n")
+			time.Sleep(time.Second)
+			f.node.queue[0].turn(false) // as a leader does for a client that stays
+			if got := fmt.Sprint(w.next()); !strings.Contains(got, "job") {
+				t.Errorf("%s got %s", line, got)
+			}
+		})
+	}
 }
 
 func TestBlockingServed(t *testing.T) {

@@ -100,13 +100,13 @@ func (s *session) updateGauges() {
 
 // flags returns the letters of CLIENT LIST, in Redis's order. Any goroutine may call it.
 func (s *session) flags() string {
-	g := &s.gauges
+	g, wait := &s.gauges, s.blocked.Load()
 	var b strings.Builder
 	for _, f := range []struct {
 		set    bool
 		letter byte
 	}{
-		{g.monitor.Load(), 'O'}, {g.subscribes(), 'P'}, {g.inTx.Load(), 'x'}, {s.blocked.Load() != nil, 'b'},
+		{g.monitor.Load(), 'O'}, {g.subscribes(), 'P'}, {g.inTx.Load(), 'x'}, {wait != nil && !s.srv.pause.missed(wait), 'b'},
 		{g.tracks.Load(), 't'}, {g.tracks.Load() && g.brokenRedirect.Load(), 'R'}, {g.broadcasts.Load(), 'B'},
 		{s.operator, 'U'}, {g.noEvict.Load(), 'e'}, {g.noTouch.Load(), 'T'},
 	} {

@@ -73,6 +73,21 @@ func (p *pause) hold(b *blocked, writes bool) bool {
 	return true
 }
 
+// admits reports whether a blocked client may take what it waits for. Writes that were under way
+// when the pause began, and jobs that return, still wake clients.
+func (p *pause) admits(b *blocked) bool {
+	b.writing.Store(true) // first, so that a pause that begins now sees it
+	if p.on.Load() {
+		_, rest := p.left()
+		b.writing.Store(rest == 0)
+	}
+	return b.writing.Load()
+}
+
+// missed reports whether a blocked client was admitted just before the pause. It does not show as
+// blocked, so that a cutover expects it to get a job.
+func (p *pause) missed(b *blocked) bool { return p.on.Load() && b.writing.Load() }
+
 // left returns what is paused, as INFO names it, and for how long.
 func (p *pause) left() (actions string, rest time.Duration) {
 	p.mu.Lock()
