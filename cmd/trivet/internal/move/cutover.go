@@ -71,10 +71,11 @@ func (c *Cutover) checkRights(ctx context.Context) error {
 	if !c.to.trivet {
 		to = append(to, mayGet)
 	}
-	if err := errors.Join(c.from.need(ctx, from...), c.from.needUnpause(ctx), c.to.need(ctx, to...)); err != nil {
+	err := errors.Join(c.from.need(ctx, from...), c.from.needUnpause(ctx), c.to.need(ctx, to...))
+	if errors.Is(err, errNoRight) {
 		return fmt.Errorf("%w\nThe cutover needs that. If you cannot grant it, stop the producers and workers, run trivet verify, and then trivet promote", err)
 	}
-	return nil
+	return err
 }
 
 // checkRoles makes sure that the sides are the primary and its replica, or were so before a cutover was killed.

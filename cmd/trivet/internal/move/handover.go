@@ -52,7 +52,7 @@ func (c *Cutover) planHandover() {
 	if c.undo = append(resume, c.undo...); c.Abort {
 		p.list(c.undo)
 		p.Act = c.abort
-		p.check(fmt.Sprintf("No cutover is under way: only %v is writable.", from), func(ctx context.Context) error { return seeRoles(ctx, from, to) })
+		p.check(fmt.Sprintf("No cutover is under way now: only %v is writable.", from), func(ctx context.Context) error { return seeRoles(ctx, from, to) })
 		return
 	}
 	if !c.Finish {

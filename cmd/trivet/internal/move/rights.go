@@ -2,6 +2,7 @@ package move
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 )
@@ -42,11 +43,13 @@ func (s *Side) need(ctx context.Context, rights ...right) error {
 	return s.lacks(lacking...)
 }
 
+var errNoRight = errors.New("does not let this user run")
+
 func (s *Side) lacks(commands ...string) error {
 	if len(commands) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%v does not let this user run %s", s, strings.Join(commands, ", "))
+	return fmt.Errorf("%v %w %s", s, errNoRight, strings.Join(commands, ", "))
 }
 
 // needUnpause is need for a command that has no argument to get wrong, so it is queued and discarded. A user
