@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync/atomic"
+	"syscall"
 
 	"github.com/trivetdb/trivet/node/internal/consensus"
 	"github.com/trivetdb/trivet/node/internal/membership"
@@ -99,10 +100,10 @@ func (l *links) admit(_ byte, cluster, node string) error {
 }
 
 // broadcast sends a question to the servers of the other members, and returns the answers that
-// arrive before ctx ends.
+// arrive before ctx ends. A member that may be running, but gives none, has nil.
 func (l *links) broadcast(ctx context.Context, members []peer.Member, question []byte) (answers [][]byte) {
 	return peer.Gather(l.id, members, func(m peer.Member) ([]byte, bool) {
 		answer, err := l.call(ctx, m.Addr, append([]byte{peer.CallAsk}, question...))
-		return answer, err == nil // otherwise it is down, or its version does not know the question
+		return answer, !errors.Is(err, syscall.ECONNREFUSED)
 	})
 }

@@ -32,13 +32,14 @@ func everywhere(run localFunc, merge func(replies []resp.Value) resp.Value) loca
 		if s.proxy || own.IsError() {
 			return own
 		}
-		return merge(append([]resp.Value{own}, s.srv.elsewhere(s.ctx, args)...))
+		others, _ := s.srv.elsewhere(s.ctx, args)
+		return merge(append([]resp.Value{own}, others...))
 	}
 }
 
-// elsewhere returns the replies of the other members to a command. It leaves out those that
-// do not answer in time, and errors: an older version may not know the command.
-func (s *Server) elsewhere(ctx context.Context, args [][]byte) (replies []resp.Value) {
+// elsewhere returns the replies of the other members to a command. It leaves out errors,
+// since an older version may not know the command. Silent members may be running, but gave no answer in time.
+func (s *Server) elsewhere(ctx context.Context, args [][]byte) (replies []resp.Value, silent int) {
 	ctx, cancel := context.WithTimeout(ctx, askTime)
 	defer cancel()
 	words := resp.List()
@@ -46,11 +47,13 @@ func (s *Server) elsewhere(ctx context.Context, args [][]byte) (replies []resp.V
 		words.Elems = append(words.Elems, resp.Str(string(arg)))
 	}
 	for _, answer := range s.opts.Backend.Ask(ctx, words.Append(nil, resp.Canonical)) {
-		if v, _, err := resp.ParseValue(answer, resp.NoLimits); err == nil && !v.IsError() {
+		if v, _, err := resp.ParseValue(answer, resp.NoLimits); err != nil {
+			silent++
+		} else if !v.IsError() {
 			replies = append(replies, v)
 		}
 	}
-	return replies
+	return replies, silent
 }
 
 // shared are the commands that other members may ask for.
@@ -132,7 +135,7 @@ const askCounts = "COUNTS"
 
 // clientCounts returns the number of clients of this node, the number of blocked ones, and
 // lists of digests of the keys that these wait for: of all keys, and of those whose
-// deletion ends the wait. Older versions leave out the lists.
+// deletion ends the wait. Last comes 1 if the node is not paused. Older versions have only the first two.
 func (s *Server) clientCounts() resp.Value {
 	all, gone := resp.List(), resp.List()
 	for _, se := range s.conns.list() {
@@ -150,7 +153,26 @@ func (s *Server) clientCounts() resp.Value {
 			}
 		}
 	}
-	return resp.List(resp.Int(int64(s.conns.total())), resp.Int(s.counts.Blocked.Load()), all, gone)
+	unpaused := resp.Int(1)
+	if _, rest := s.pause.left(); rest > 0 {
+		unpaused = resp.Int(0)
+	}
+	return resp.List(resp.Int(int64(s.conns.total())), resp.Int(s.counts.Blocked.Load()), all, gone, unpaused)
+}
+
+// otherCounts returns the clientCounts of the other members, and how many of them are silent.
+func (s *Server) otherCounts() (answers []resp.Value, silent int) {
+	return s.elsewhere(s.ctx, [][]byte{[]byte(askCounts)})
+}
+
+// unpausedIn counts the answers to askCounts that say that their node is not paused.
+func unpausedIn(answers []resp.Value) (n int) {
+	for _, v := range answers {
+		if len(v.Elems) > 4 {
+			n += int(v.Elems[4].Int)
+		}
+	}
+	return n
 }
 
 // distinctAt counts the different integers in the lists at a place in the answers.

@@ -43,12 +43,14 @@ const activeTime = 512 * time.Millisecond
 // census counts the clients for INFO. It asks the other members for theirs.
 func (s *Server) census() info.Clients {
 	own := s.clientCounts()
-	answers := append([]resp.Value{own}, s.elsewhere(s.ctx, [][]byte{[]byte(askCounts)})...)
+	others, silent := s.otherCounts()
+	answers := append([]resp.Value{own}, others...)
 	all := sums(answers)
 	c := info.Clients{
 		Connected: all.Elems[0].Int, Blocked: all.Elems[1].Int, BlockingKeys: distinctAt(answers, 2), BlockingNoKey: distinctAt(answers, 3),
 		NodeConnected: own.Elems[0].Int, NodeBlocked: own.Elems[1].Int, Limit: s.maxClients(),
 	}
+	c.UnpausedNodes = unpausedIn(answers) + silent
 	c.Paused, c.PausedFor = s.pause.left()
 	keys, since := map[watchedKey]bool{}, time.Now().Add(-activeTime).UnixMilli()
 	for _, se := range s.conns.list() {

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -8,6 +9,7 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/node/server/internal/reply"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -26,6 +28,9 @@ type pause struct {
 	all   bool              // commands, not only writes
 	until time.Time         // its end; in the past for no pause
 	held  map[*blocked]bool // sessions that end wakes
+
+	begun   int  // how often begin was called
+	watched bool // watch is running
 }
 
 // begin starts a pause, or extends the one that is on. It never shortens it, nor limits it
@@ -40,12 +45,40 @@ func (p *pause) begin(until time.Time, all bool) {
 		p.until = until
 	}
 	p.all = p.all || all
+	p.begun++
 	p.on.Store(true)
+}
+
+// watchEvery is how often a paused node asks whether the others still are.
+const watchEvery = time.Second
+
+// watch ends the pause once it has ended on all other nodes, since a node that stalls or is cut off misses
+// CLIENT UNPAUSE. It returns with the pause, or at once if it is running already.
+func (p *pause) watch(ctx context.Context, endedElsewhere func() bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.watched {
+		return
+	}
+	for p.watched = true; ctx.Err() == nil && time.Now().Before(p.until); {
+		begun := p.begun
+		p.mu.Unlock()
+		ended := task.Sleep(ctx, watchEvery) == nil && endedElsewhere()
+		p.mu.Lock()
+		if ended && p.begun == begun { // a new pause may not have reached the others yet
+			p.endLocked()
+		}
+	}
+	p.watched = false
 }
 
 func (p *pause) end() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	p.endLocked()
+}
+
+func (p *pause) endLocked() {
 	p.on.Store(false)
 	p.all, p.until = false, time.Time{}
 	for b := range p.held {
@@ -171,6 +204,11 @@ func clientPause(s *session, args [][]byte) resp.Value {
 		return fail
 	}
 	s.srv.pause.begin(time.Now().Add(min(time.Duration(timeout), time.Duration(forever.Milliseconds()))*time.Millisecond), all)
+	srv := s.srv
+	go srv.pause.watch(srv.ctx, func() bool {
+		others, silent := srv.otherCounts()
+		return silent == 0 && len(others) > 0 && unpausedIn(others) == len(others)
+	})
 	return resp.OK
 }
 

@@ -101,7 +101,7 @@ type Cluster interface {
 	Members(ctx context.Context) []Member
 
 	// Ask sends a question to the servers of all other members (Server.Answer), and returns
-	// the answers that come before ctx ends.
+	// the answers that come before ctx ends, and nil for each member that gives none but may be running.
 	Ask(ctx context.Context, question []byte) [][]byte
 }
 

@@ -6,6 +6,7 @@ import "time"
 type Clients struct {
 	Connected, Blocked          int64
 	BlockingKeys, BlockingNoKey int // keys that clients wait for, and those whose deletion ends the wait
+	UnpausedNodes               int // without those that are known to be down, but with those that do not answer
 
 	NodeConnected, NodeBlocked           int64
 	Limit                                int
@@ -29,6 +30,7 @@ func writeClients(r *report) {
 	r.line("jobs_held", truth(r.HoldsJobs()))
 	r.line("paused_actions", c.Paused) // as in Valkey
 	r.line("paused_timeout_milliseconds", c.PausedFor.Milliseconds())
+	r.line("unpaused_nodes", c.UnpausedNodes)
 	r.line("tracking_clients", r.Tracked.Active())
 	r.line("pubsub_clients", c.Subscribers)
 	r.line("watching_clients", c.Watchers)
