@@ -29,6 +29,8 @@ type handover struct {
 	failure error         // of a step after the promotion
 	seen    bool          // that the new side is writable and the old one is not
 	notes   []string      // for the last line
+
+	skipsNodes bool // that do not answer, as --force allows
 }
 
 // expect adds a line that is printed if it can be observed. It leaves a failure to conclude.
@@ -106,7 +108,10 @@ func (c *Cutover) act(ctx context.Context, stop, promoted steps) error {
 	// those in a blocking pop, which a replica would answer with an error that ends a Celery worker.
 	ctx, cancel := settling(ctx)
 	defer cancel()
-	if err := c.retire.run(ctx); err != nil { // so the pause must stay
+	if err = c.retire.run(ctx); err == nil && c.from.trivet {
+		err = c.hold(ctx)
+	}
+	if err != nil { // so the pause must stay
 		c.failure = errors.Join(c.failure, err, fmt.Errorf("%v stays paused", c.from))
 		return nil
 	}
@@ -119,12 +124,9 @@ func (c *Cutover) act(ctx context.Context, stop, promoted steps) error {
 // pause holds the clients, so that they get no errors. It ends by itself, so the fence is what guarantees that no
 // write follows.
 func (c *Cutover) pause(ctx context.Context) error {
-	hold := func(ctx context.Context) error {
-		return c.from.do(ctx, "CLIENT", "PAUSE", (3*c.Timeout + settleTime + c.Switch.Timeout).Milliseconds(), "WRITE")
-	}
-	err := hold(ctx)
+	err := c.hold(ctx)
 	if err == nil && !c.from.follows {
-		if err = c.override(c.from.drain(ctx, hold)); err == nil {
+		if err = c.override(c.from.drain(ctx, c.hold)); err == nil {
 			err = c.override(c.from.awaitDeliveries(ctx, c.Timeout))
 		}
 	}
@@ -132,6 +134,27 @@ func (c *Cutover) pause(ctx context.Context) error {
 		return err
 	}
 	return catchUp(ctx, c.from, c.to, c.Timeout)
+}
+
+// hold begins or renews the pause, and makes sure that every node that may have clients takes part. The clients of
+// one that does not would get errors, and would never be disconnected.
+func (c *Cutover) hold(ctx context.Context) error {
+	for end := time.Now().Add(drainTime); ; time.Sleep(drainStep) {
+		err := c.from.do(ctx, "CLIENT", "PAUSE", (3*c.Timeout + settleTime + c.Switch.Timeout).Milliseconds(), "WRITE")
+		if err != nil || !c.from.trivet || c.skipsNodes {
+			return err
+		}
+		text, err := c.from.report(ctx, "INFO", "clients")
+		nodes := parseFields(text).number("unpaused_nodes")
+		switch {
+		case err != nil || nodes <= 0: // older versions do not say
+			return err
+		case time.Now().After(end):
+			c.skipsNodes = c.Force
+			return c.override(riskError{fmt.Sprintf("%s of %v did not answer, and may still have clients", count(nodes, "node"), c.from),
+				"wait until trivet status passes"})
+		}
+	}
 }
 
 // override turns a riskError into a note if --force is given, and returns any other error.
