@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -80,7 +81,9 @@ func (p *pause) end() {
 
 func (p *pause) endLocked() {
 	p.on.Store(false)
-	p.all, p.until = false, time.Time{}
+	if p.all = false; time.Now().Before(p.until) {
+		p.until = time.Now()
+	}
 	for b := range p.held {
 		b.notify(turn)
 	}
@@ -120,6 +123,18 @@ func (p *pause) admits(b *blocked) bool {
 // missed reports whether a blocked client was admitted just before the pause. It does not show as
 // blocked, so that a cutover expects it to get a job.
 func (p *pause) missed(b *blocked) bool { return p.on.Load() && b.writing.Load() }
+
+// evicts reports whether a client that connected at some time is disconnected instead of getting an error reply: if
+// that is READONLY, and the client has been through a pause. A cutover disconnects all clients before it ends its
+// pause, but a node that stalls misses that. The error would cost workers their jobs, and keep them at this node.
+func (p *pause) evicts(connected time.Time, reply string) bool {
+	if !strings.Contains(reply, fsm.ErrReadOnly.Str) {
+		return false
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return connected.Before(p.until)
+}
 
 // left returns what is paused, as INFO names it, and for how long.
 func (p *pause) left() (actions string, rest time.Duration) {

@@ -45,6 +45,10 @@ func clientReply(s *session, args [][]byte) resp.Value {
 func (s *session) reply(v resp.Value) error {
 	if v.Kind == resp.Error { // IsError would copy it
 		s.srv.counts.Failed(stats.CodeOf(v.Str), 1)
+		if s.srv.pause.evicts(s.who.born, v.Str) {
+			s.leaveReads()
+			return io.ErrClosedPipe
+		}
 	}
 	n, err := s.queueReply(v)
 	s.leaveReads() // before the session waits for anything

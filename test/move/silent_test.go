@@ -3,11 +3,14 @@
 package move
 
 import (
-	"context"
-	"strconv"
+	"fmt"
+	"io"
+	"net"
+	"os"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/trivetdb/trivet/test/cluster"
 	"github.com/trivetdb/trivet/test/reference"
@@ -40,21 +43,38 @@ func TestCutoverNeedsEveryRunningNode(t *testing.T) {
 	trivet(t, ours.server, "cutover", theirs.url(), "--back").want(t, 0)
 }
 
-func TestCutoverNoticesANodeThatStallsMeanwhile(t *testing.T) {
+// The node has the pause, and misses the rest. Its clients must not get READONLY, whatever they send and whenever it is back.
+func TestNodeThatStallsInACutoverDisconnectsItsClients(t *testing.T) {
 	t.Parallel()
 	ours, theirs, other := movedIn(t)
-	worker := other.Client()
-	defer worker.Close()
-	held := worker.Conn()
-	if err := held.ClientSetName(t.Context(), "worker").Err(); err != nil {
-		t.Fatal(err)
-	}
-	stall := "kill -STOP " + strconv.Itoa(other.PID())
-	trivet(t, ours.server, "cutover", theirs.url(), "--back", "--switch", stall).want(t, 1, "1 node", "--finish")
-	other.Signal(syscall.SIGCONT)
-	reference.Until(t, "the node answers", func(context.Context) bool { return worker.Ping(t.Context()).Err() == nil })
-	trivet(t, ours.server, "cutover", theirs.url(), "--back", "--finish").want(t, 0)
-	if list := worker.ClientList(t.Context()).Val(); list == "" || strings.Contains(list, "name=worker") {
-		t.Errorf("the clients are %q", list)
+	requests := []string{"RPUSH q job", "BRPOP q 0", "MULTI\r\nZADD z 1 job\r\nEXEC", `EVAL "return redis.call('RPUSH', 'q', 'job')" 0`}
+	for _, stall := range []time.Duration{0, 4 * time.Second} {
+		var clients []net.Conn
+		for range 2 * len(requests) {
+			client, err := net.Dial("tcp", other.Redis)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer client.Close()
+			client.SetDeadline(time.Now().Add(cluster.Patience))
+			fmt.Fprint(client, "PING\r\n")
+			if _, err := io.ReadFull(client, make([]byte, len("+PONG\r\n"))); err != nil {
+				t.Fatal(err)
+			}
+			clients = append(clients, client)
+		}
+		trivet(t, ours.server, "cutover", theirs.url(), "--back", "--switch", fmt.Sprintf("kill -STOP %d; sleep %v", other.PID(), stall.Seconds())).want(t, 0)
+		for i, client := range clients {
+			if i == len(requests) {
+				other.Signal(syscall.SIGCONT)
+			}
+			fmt.Fprint(client, requests[i%len(requests)], "\r\n")
+		}
+		for i, client := range clients {
+			if got, err := io.ReadAll(client); os.IsTimeout(err) || strings.Contains(string(got), "READONLY") {
+				t.Fatalf("after a stall of %v, %q got %q, %v", stall, requests[i%len(requests)], got, err)
+			}
+		}
+		trivet(t, ours.server, "cutover", theirs.url(), "--reverse", ours.addr).want(t, 0)
 	}
 }

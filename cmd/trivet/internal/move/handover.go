@@ -108,10 +108,7 @@ func (c *Cutover) act(ctx context.Context, stop, promoted steps) error {
 	// those in a blocking pop, which a replica would answer with an error that ends a Celery worker.
 	ctx, cancel := settling(ctx)
 	defer cancel()
-	if err = c.retire.run(ctx); err == nil && c.from.trivet {
-		err = c.hold(ctx)
-	}
-	if err != nil { // so the pause must stay
+	if err := c.retire.run(ctx); err != nil { // so the pause must stay
 		c.failure = errors.Join(c.failure, err, fmt.Errorf("%v stays paused", c.from))
 		return nil
 	}
@@ -137,7 +134,7 @@ func (c *Cutover) pause(ctx context.Context) error {
 }
 
 // hold begins or renews the pause, and makes sure that every node that may have clients takes part. The clients of
-// one that does not would get errors, and would never be disconnected.
+// one that does not would get errors, and stay there. One that stalls later disconnects them itself.
 func (c *Cutover) hold(ctx context.Context) error {
 	for end := time.Now().Add(drainTime); ; time.Sleep(drainStep) {
 		err := c.from.do(ctx, "CLIENT", "PAUSE", (3*c.Timeout + settleTime + c.Switch.Timeout).Milliseconds(), "WRITE")
@@ -230,7 +227,7 @@ func (c *Cutover) conclude(ctx context.Context) (string, error) {
 	if c.failure == nil && c.seen {
 		c.failure = c.tidy.try(ctx)
 	}
-	back := "run it with --back"
+	back := "run it with --back in place of --reverse"
 	if c.Back {
 		back = "run it without --back, and with --reverse"
 	} else if c.Reverse == "" {
