@@ -153,10 +153,10 @@ func (f *inbound) inject(command any) {
 }
 
 // checkCommitted refuses entries that would replace committed ones, which Raft would do unasked. Only a leader
-// that was elected by outdated copies of data directories sends those.
+// that was elected by outdated copies of data directories sends those, or a deposed one, which Raft refuses itself.
 func (f *inbound) checkCommitted(q *raft.AppendEntriesRequest) error {
 	index := min(q.PrevLogEntry+uint64(len(q.Entries)), f.committed())
-	if index <= q.PrevLogEntry {
+	if index <= q.PrevLogEntry || q.Term < f.heartbeats.term() {
 		return nil
 	}
 	if term, ok := f.log.term(index); ok && term != q.Entries[index-q.PrevLogEntry-1].Term {

@@ -52,3 +52,23 @@ func TestCommittedEntriesStay(t *testing.T) {
 		c.agree()
 	})
 }
+
+// TestLateEntriesOfDeposedLeader has a leader that was frozen send its tail, which its successor has replaced. It must
+// learn of the new term, and not be told that its data directory is outdated.
+func TestLateEntriesOfDeposedLeader(t *testing.T) {
+	run(t, 3, func(t *testing.T, c *cluster) {
+		old := c.leader()
+		common, term := old.LastIndex(), old.Term()
+		next := c.divide(old, 1)
+		next.writeSome(2)
+		response := next.deliver(&raft.AppendEntriesRequest{
+			RPCHeader: old.header(), Term: term, PrevLogEntry: common, PrevLogTerm: term,
+			Entries: []*raft.Log{{Index: common + 1, Term: term, Type: raft.LogNoop}},
+		}).(*raft.AppendEntriesResponse)
+		if response.Success || response.Term != next.Term() {
+			t.Fatalf("the response is %+v, want a refusal with term %d", response, next.Term())
+		}
+		c.world.Net.HealAll()
+		c.agree()
+	})
+}
