@@ -2,6 +2,8 @@ module github.com/trivetdb/trivet
 
 go 1.26.0
 
+toolchain go1.26.12
+
 require (
 	github.com/anishathalye/porcupine v1.3.1
 	github.com/armon/go-metrics v0.4.1

@@ -114,6 +114,26 @@ func TestImage(t *testing.T) {
 	}
 }
 
+// TestDockerfileToolchain checks that the image gets the same fixes of Go as a release. Without a toolchain line,
+// the workflows would install the oldest Go that can build the module.
+func TestDockerfileToolchain(t *testing.T) {
+	version := func(file, pattern string) string {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		found := regexp.MustCompile(pattern).FindSubmatch(text)
+		if found == nil {
+			t.Fatalf("%s has no line %s", file, pattern)
+		}
+		return string(found[1])
+	}
+	release, image := version("../go.mod", `(?m)^toolchain go(\S+)$`), version("Dockerfile", `(?m)^ARG GO_VERSION=(\S+)$`)
+	if release != image {
+		t.Errorf("releases are built with Go %s, and the Dockerfile has %s", release, image)
+	}
+}
+
 // TestDockerfileDataOwner checks that the image's user can write to /data. COPY leaves the
 // owner of an existing directory alone, so the first one that can create it must set it.
 func TestDockerfileDataOwner(t *testing.T) {
