@@ -9,6 +9,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"github.com/trivetdb/trivet/test/internal/filelock"
 )
 
 // A toolset is where a library was installed and how to run a program of it.
@@ -41,6 +43,15 @@ func cached(t *testing.T, name string, files []string, fill func(dir string)) st
 		t.Fatal(err)
 	}
 	dir := filepath.Join(cache, "trivet-libraries", fmt.Sprintf("%s-%x", name, hash.Sum(nil)[:6]))
+	// Suites that run at the same time share the directory.
+	if err := os.MkdirAll(dir+".lock", 0o755); err != nil {
+		t.Fatal(err)
+	}
+	unlock, err := filelock.Lock(dir + ".lock")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer unlock()
 	done := filepath.Join(dir, "installed")
 	if _, err := os.Stat(done); err == nil {
 		return dir
