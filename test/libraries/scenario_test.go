@@ -227,11 +227,9 @@ func (s *scenario) await() {
 	s.stopWorkers()
 	s.work()
 	s.produce("JOBS=40")
+	s.until("the last producer has made its jobs", func(*ledger) bool { return !s.producers[producers].running() })
 	quiet = time.Now()
 	s.until("all accepted jobs ran, the lost ones aside", func(l *ledger) bool {
-		if s.producers[producers].running() { // its last jobs get the same time
-			quiet = time.Now()
-		}
 		return done(l) || len(l.missing()) <= s.allowed(s.library.loses) && time.Since(quiet) > max(30*time.Second, s.library.slow)
 	})
 }
