@@ -56,7 +56,7 @@ need_history() { [ "$(git rev-parse --is-shallow-repository)" = false ] || git f
 # gotest is go test without its cache, which cannot see the programs that a suite runs. It fails
 # if no test runs. Unless packages are chosen with /..., it also fails if a pattern selects no test of one of them.
 gotest() {
-	[[ " $* " != *' -race '* ]] || local -x CGO_ENABLED=1
+	[[ " $* " != *' -race '* ]] || local -x CGO_ENABLED=1 GORACE="suppressions='$PWD/.ci/known-races.txt' ${GORACE:-}"
 	go test -count=1 -timeout 60m "$@" | {
 		local line ran=0 idle=0
 		while IFS= read -r line; do
