@@ -50,7 +50,7 @@ func TestCloseAnswers(t *testing.T) {
 
 // TestCloseLeavesNothing compares the goroutines before and after a cluster.
 func TestCloseLeavesNothing(t *testing.T) {
-	before := goroutines()
+	before := runtime.NumGoroutine()
 	c := startCluster(t, 3, func(conf *Config) { conf.HeartbeatTimeout = 0 })
 	for _, m := range c.members {
 		m.must("SET", "k", "v")
@@ -71,18 +71,13 @@ func TestCloseLeavesNothing(t *testing.T) {
 	}
 	c.net.HealAll() // the end of a connection does not pass a cut
 	const stay = 4  // for the life of the process, such as those of the metrics
-	for end := time.Now().Add(patience); goroutines() > before+stay && time.Now().Before(end); {
+	for end := time.Now().Add(patience); runtime.NumGoroutine() > before+stay && time.Now().Before(end); {
 		time.Sleep(20 * time.Millisecond)
 	}
-	if n := goroutines(); n > before+stay {
+	if n := runtime.NumGoroutine(); n > before+stay {
 		t.Errorf("%d goroutines before, %d after:\n%s", before, n, stacks())
 	}
-}
-
-// goroutines does not count those that read Raft's idle connections, of which each election adds some. A closed node
-// leaves these open. The garbage collector closes a socket, but not a connection in memory.
-func goroutines() int {
-	return runtime.NumGoroutine() - strings.Count(stacks(), "raft.(*NetworkTransport).handleConn(")
+	until(t, "Raft's connections are closed", func() bool { return !strings.Contains(stacks(), "NetworkTransport).handleConn(") })
 }
 
 // stacks shows all goroutines but this one.

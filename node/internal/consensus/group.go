@@ -165,6 +165,7 @@ func (g *Group) Start(tasks *task.Group) {
 	tasks.Go(g.excusePauses)
 	tasks.Go(g.runAutopilot)
 	tasks.Every(time.Second, g.unstickCandidate)
+	tasks.Every(time.Minute, func(context.Context) { g.out.sender.CloseUnused() })
 }
 
 // Close stops Raft. The node stays a member.

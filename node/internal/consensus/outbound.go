@@ -86,6 +86,7 @@ func (t *outbound) Close() error {
 	t.listener.Close()
 	t.sender.Close()
 	t.unpooled.Close()
+	defer t.CloseStreams() // Close leaves the pooled connections open
 	return t.NetworkTransport.Close()
 }
 

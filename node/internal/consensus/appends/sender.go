@@ -36,8 +36,9 @@ type Sender struct {
 
 type stream struct {
 	net.Conn
-	in  *bufio.Reader
-	out []byte
+	in   *bufio.Reader
+	out  []byte
+	used bool // since the last CloseUnused
 }
 
 // Send sends a request and waits for the answer. After an error the member may or may not have
@@ -96,8 +97,32 @@ func (s *Sender) keep(to Member, c *stream) bool {
 	if cap(c.out) > keepBuffer {
 		c.out = nil
 	}
+	c.used = true
 	s.idle[to] = append(s.idle[to], c)
 	return true
+}
+
+// CloseUnused closes the connections that have carried no request since its last call. Nothing else
+// would close those to a member that is gone, unless a request to it fails.
+func (s *Sender) CloseUnused() {
+	var unused []*stream
+	s.mu.Lock()
+	all := s.idle
+	s.idle = map[Member][]*stream{}
+	for to, idle := range all {
+		for _, c := range idle {
+			if c.used {
+				c.used = false
+				s.idle[to] = append(s.idle[to], c)
+			} else {
+				unused = append(unused, c)
+			}
+		}
+	}
+	s.mu.Unlock()
+	for _, c := range unused {
+		c.Close()
+	}
 }
 
 // Close closes each connection, at once or after its request.
