@@ -149,8 +149,11 @@ func (p *Process) Kill() { p.machine.change(func() { p.end(false) }) }
 // nothing.
 func (p *Process) LosePower() { p.machine.change(func() { p.end(true) }) }
 
-// Ended is closed when the process has ended.
-func (p *Process) Ended() <-chan struct{} { return p.ended }
+// Ended is closed when the process has ended. It takes the lock, so that nobody sees a process that is half dead.
+func (p *Process) Ended() (ended <-chan struct{}) {
+	p.machine.change(func() { ended = p.ended })
+	return ended
+}
 
 func (p *Process) end(power bool) {
 	m := p.machine
@@ -158,7 +161,6 @@ func (p *Process) end(power bool) {
 		return
 	}
 	m.process = nil
-	close(p.ended)
 	old := m.disk
 	if power {
 		m.disk = old.LosePower(m.world.rand)
@@ -168,6 +170,7 @@ func (p *Process) end(power bool) {
 		p.Network.Kill()
 	}
 	old.Unfill()
+	close(p.ended) // last, because it wakes the goroutines that wait for the disk
 }
 
 // access is the hook of the process's disk.
