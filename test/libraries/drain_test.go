@@ -199,8 +199,9 @@ func relayFrom(t *testing.T, node string, source func() net.IP) string {
 }
 
 // harmless matches the refusals that workers get over. Celery's workers greet each other through
-// lists, and log a traceback if they cannot. asynq's first heartbeat may come before a job is taken.
-var harmless = regexp.MustCompile(`Control command error|^redis\.exceptions\.|Failed to write server state`)
+// lists, and log a traceback if they cannot. asynq's first heartbeat may come before a job is taken, and
+// it may aggregate a group on a connection that has taken none.
+var harmless = regexp.MustCompile(`Control command error|^redis\.exceptions\.|Failed to write server state|Failed to enqueue aggregated task.*QUEUEFULL`)
 
 // complaint returns a line in which a worker has logged a refusal, or "".
 func (s *scenario) complaint(short shortage) string {

@@ -41,7 +41,12 @@ func TestQueueLimit(t *testing.T) {
 			s.producers[1].cmd.Process.Signal(syscall.SIGKILL)
 			s.producers[1].ends(patience)
 			s.producers = s.producers[:1]
-			s.until("all that was accepted has run", func(l *ledger) bool { return len(l.missing()) == 0 || s.complaint(full) != "" })
+			s.until("all that was accepted has run", func(l *ledger) bool {
+				if s.library.name == asynq.name { // as the group's next task would; see docs/queues.md
+					client.SAdd(t.Context(), "asynq:{default}:groups", "g")
+				}
+				return len(l.missing()) == 0 || s.complaint(full) != ""
+			})
 			s.stopWorkers()
 			if line := s.complaint(full); line != "" {
 				t.Errorf("a worker was refused: %s", line)
