@@ -63,14 +63,16 @@ func (s *scenario) trace(ids []string) {
 }
 
 // results checks the jobs whose result did not come. They must be lost ones, or
-// belong to a group (named before the dot) of which one was lost; of others as
-// many as the writes of a worker that may have had no reply.
+// belong to a group (named before the dot) of which one was lost, or have been published
+// while nobody was subscribed; of others as many as the writes of a worker that may have had no reply.
 func (s *scenario) results(l *ledger, missing []string, unheard int) {
 	var odd []string
 	for _, id := range l.noresult {
 		name := strings.SplitN(id, ".", 2)[0]
 		lost := slices.ContainsFunc(missing, func(m string) bool { return strings.SplitN(m, ".", 2)[0] == name })
-		if !lost {
+		if s.service != nil && s.service.betweenSubscriptions(id) {
+			s.t.Logf("%s was published while its subscriber reconnected", id)
+		} else if !lost {
 			odd = append(odd, id)
 		}
 	}

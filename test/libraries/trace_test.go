@@ -103,6 +103,42 @@ func (s *service) inFlightAtCut(job string) (found bool) {
 	return found
 }
 
+// publishes matches a PUBLISH and its channel.
+var publishes = regexp.MustCompile(`\r\nPUBLISH\r\n(\$\d+\r\n[^\r]*\r\n)`)
+
+// betweenSubscriptions reports whether a message about a job was published after its subscriber had lost its node,
+// and before it had subscribed again. Redis would not deliver that either.
+func (s *service) betweenSubscriptions(job string) bool {
+	var sent time.Time
+	var confirmation []byte
+	s.mentions(job, func(w *wire, i int) {
+		if m := publishes.FindSubmatch(w.parts[i].data); m != nil {
+			sent, confirmation = w.parts[i].at, append([]byte("\r\nsubscribe\r\n"), m[1]...)
+		}
+	})
+	if confirmation == nil {
+		return false
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var lost, kept, renewed bool
+	for _, w := range s.wires {
+		w.mu.Lock()
+		i := slices.IndexFunc(w.parts, func(p part) bool { return p.kind == reply && bytes.Contains(p.data, confirmation) })
+		switch {
+		case i < 0:
+		case w.parts[i].at.After(sent):
+			renewed = true
+		case w.cut && w.ended.Sub(sent) < 500*time.Millisecond:
+			lost = true
+		default:
+			kept = true
+		}
+		w.mu.Unlock()
+	}
+	return lost && renewed && !kept
+}
+
 // waiting returns the connections on which a worker waits for a job, or has last asked for one.
 func (s *service) waiting() (wires []*wire) {
 	s.mu.Lock()
