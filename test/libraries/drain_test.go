@@ -201,17 +201,24 @@ func relayFrom(t *testing.T, node string, source func() net.IP) string {
 // harmless matches the refusals that workers get over. Celery's workers greet each other through
 // lists, and log a traceback if they cannot. asynq's first heartbeat may come before a job is taken, and
 // it may aggregate a group on a connection that has taken none.
-var harmless = regexp.MustCompile(`Control command error|^redis\.exceptions\.|Failed to write server state|Failed to enqueue aggregated task.*QUEUEFULL`)
+var harmless = regexp.MustCompile(`Control command error|^redis\.exceptions\.|Failed to write server state|` + refusedAggregation.String())
+
+var refusedAggregation = regexp.MustCompile(`Failed to enqueue aggregated task.*QUEUEFULL`)
 
 // complaint returns a line in which a worker has logged a refusal, or "".
 func (s *scenario) complaint(short shortage) string {
+	return s.logged(func(line string) bool { return strings.Contains(line, short.refusal) && !harmless.MatchString(line) })
+}
+
+// logged returns a matching line from a worker's log, or "".
+func (s *scenario) logged(match func(line string) bool) string {
 	for _, w := range s.workers {
 		text, err := os.ReadFile(w.log)
 		if err != nil {
 			s.t.Fatal(err)
 		}
 		for line := range strings.Lines(string(text)) {
-			if strings.Contains(line, short.refusal) && !harmless.MatchString(line) {
+			if match(line) {
 				return w.name + ": " + line
 			}
 		}

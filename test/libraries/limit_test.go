@@ -42,7 +42,7 @@ func TestQueueLimit(t *testing.T) {
 			s.producers[1].ends(patience)
 			s.producers = s.producers[:1]
 			s.until("all that was accepted has run", func(l *ledger) bool {
-				if s.library.name == asynq.name { // as the group's next task would; see docs/queues.md
+				if s.logged(refusedAggregation.MatchString) != "" { // as the group's next task would; see docs/queues.md
 					client.SAdd(t.Context(), "asynq:{default}:groups", "g")
 				}
 				return len(l.missing()) == 0 || s.complaint(full) != ""
