@@ -33,6 +33,7 @@ var (
 	FeatureWaitingPushes  = level.WaitingPushes
 	FeatureSentinelGroups = level.SentinelGroups
 	FeatureAwaitedMoves   = level.AwaitedMoves
+	FeatureTimeResets     = level.TimeResets
 )
 
 // The levels of a cluster. To find out what one allows, ask a Feature.

@@ -18,7 +18,7 @@ var transactionsRows = []Row{
 		Summary: "Run a command that pops, and keep what it pops under a number until the client has it."},
 	{Name: "TX|DELIVERED", Arity: -2, Flags: Write | Internal | Alias, Feature: level.TrackedPops, Memory: Builds, Role: Measured, Propagation: Indirect, Group: Transactions, Since: "7.2.0",
 		Summary: "Forget pops whose clients have the reply."},
-	{Name: "TX|DELIVEREDRUNS", Arity: -3, Flags: Write | Internal | Alias, Feature: level.NewCommands, Memory: Builds, Role: Measured, Propagation: Indirect, Group: Transactions, Since: "8.8.0",
+	{Name: "TX|DELIVEREDRUNS", Arity: -3, Flags: Write | Internal | Alias, Feature: level.DeliveredRuns, Memory: Builds, Role: Measured, Propagation: Indirect, Group: Transactions, Since: "8.8.0",
 		Usage: "first last [first last ...]", Summary: "Forget the pops with these runs of numbers, whose replies were delivered."},
 	{Name: "TX|UNDELIVERED", Arity: -2, Flags: Write | Internal | Alias, Feature: level.TrackedPops, Memory: Builds, Role: Measured, Propagation: Indirect, Group: Transactions, Since: "7.2.0",
 		Summary: "Return the elements of pops to their keys, since the clients never got the reply."},

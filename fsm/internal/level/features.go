@@ -68,7 +68,8 @@ var (
 	KeptScripts        = since(4, all, "A script stays cached if it ran as a read, or if its request was rolled back or the memory is full.")
 	CheapCode          = since(4, writes, "Loading a script or library is charged for its own size, and not for all that are loaded.")
 
-	NewCommands    = since(5, nodes, "Commands that are new since level 4 exist.")
+	QueueTools     = since(5, nodes, "QUEUE LIST and QUEUE LIMIT exist.")
+	DeliveredRuns  = since(5, nodes, "Nodes confirm consecutive pops as one range.")
 	LinkSource     = since(5, writes, "A link remembers its primary, and stops instead of replacing the data with another's.")
 	PromotedFeeds  = since(5, writes, "A promotion always begins a new replication stream, from which the former primary can resume.")
 	ChainedLag     = since(5, writes, "The replication stream of a standby says how old its data are.")
@@ -93,4 +94,7 @@ var (
 	Archives       = since(5, writes, "The replication stream marks each second, and flushes and purges, for archives.")
 	AwaitedMoves   = since(5, nodes, "After a push, a client's next command waits for blocked clients that move the elements to other lists.")
 	ShortBatches   = since(5, writes, "XREADGROUP, XCLAIM, XAUTOCLAIM and QUEUE TAKE return fewer jobs instead of exceeding a limit.")
+
+	NewCommands = since(6, nodes, "Commands that are new since level 5 exist.")
+	TimeResets  = since(6, nodes, "The leader sets the cluster's time back if it is ahead of a majority's clocks.")
 )

@@ -4,9 +4,9 @@ import "errors"
 
 const (
 	// Released is the highest level of any release. New features get a higher one.
-	Released = 4
+	Released = 5
 	// Newest is the highest level that this version knows.
-	Newest = 5
+	Newest = 6
 )
 
 // A Feature is behaviour that is off below some level. A nil Feature is always on.
