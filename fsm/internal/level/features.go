@@ -97,4 +97,5 @@ var (
 
 	NewCommands = since(6, nodes, "Commands that are new since level 5 exist.")
 	TimeResets  = since(6, nodes, "The leader sets the cluster's time back if it is ahead of a majority's clocks.")
+	OwnUsers    = since(6, writes, "A restore or a link takes users only if it is asked to, and never turns off the configured password or protected mode.")
 )
