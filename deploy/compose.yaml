@@ -20,7 +20,6 @@ x-node: &node
 x-environment: &environment
   TRIVET_JOIN: node-1:7946,node-2:7946,node-3:7946
   TRIVET_BOOTSTRAP_EXPECT: "3"
-  TRIVET_ON_FOLLOWER: forward
   TRIVET_PASSWORD: ${TRIVET_PASSWORD:?set it to the password for clients}
   TRIVET_PEER_SECRET: ${TRIVET_PEER_SECRET:?generate one with openssl rand -base64 32, and keep it}
 

@@ -111,7 +111,7 @@ var patientTiming = Timing{Hold: patience / 2, HoldBehind: patience / 2, HoldSen
 func (c *cluster) add(change func(*Config)) *member {
 	name := string(rune('a' + len(c.members)))
 	m := &member{c: c, host: name, conf: Config{
-		Name: name, DataDir: c.t.TempDir(), Network: c.net.Host(name), OnFollower: Forward, Log: testLog(name),
+		Name: name, DataDir: c.t.TempDir(), Network: c.net.Host(name), Log: testLog(name),
 		Peer: name + ":1", PeerSecret: testSecret,
 	}}
 	conf := &m.conf

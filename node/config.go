@@ -41,7 +41,7 @@ type Config struct {
 	Announce         string        // host:port that clients are told to reach the Redis port at
 	Join             []string      // gossip addresses, host:port; a DNS name means all its addresses
 	BootstrapExpect  int           // start a cluster once so many fresh nodes see one another; 0 for never
-	OnFollower       string        // what a follower does with writes: Redirect or Forward
+	OnFollower       string        // what a follower does with writes: Auto, Redirect or Forward
 	Reads            string        // consistency of reads: Local or Linearizable
 	HeartbeatTimeout time.Duration // how long a follower waits for its leader
 	ElectionTimeout  time.Duration // how long a candidate waits for votes
@@ -113,6 +113,7 @@ const (
 
 // The values of OnFollower and Reads.
 const (
+	Auto         = "auto"
 	Redirect     = "redirect"
 	Forward      = "forward"
 	Local        = "local"
@@ -127,10 +128,6 @@ func (c *Config) setDefaults() {
 	if c.Name == "" {
 		c.Name, _ = os.Hostname()
 	}
-	if c.Reads == "" && c.OnFollower == Forward {
-		c.Reads = Linearizable // clients of one pool are on several nodes
-	}
-	c.Reads = cmp.Or(c.Reads, Local)
 	c.Announce = bracketIPv6(c.Announce)
 	c.ElectionTimeout = cmp.Or(c.ElectionTimeout, c.HeartbeatTimeout)
 	if c.Profiles != "" && !strings.Contains(c.Profiles, ":") {
@@ -172,9 +169,6 @@ func (c *Config) Validate() error {
 	}
 	c.files, c.memory = &files, availableMemory()
 	files.warn(c.Log)
-	if c.BootstrapExpect == 1 && len(c.Join) > 1 {
-		c.Log.Warn("with bootstrap-expect 1, this node starts a second cluster if it loses its data while the others are down; set it to the number of nodes")
-	}
 	for _, secret := range [][2]string{{"password", c.Password}, {"peer-secret", c.PeerSecret}} {
 		if textfile.IsVariable(secret[1]) {
 			c.Log.Warn("a secret looks like a variable that was not expanded, and is easy to guess; set it to the real value", "setting", secret[0])

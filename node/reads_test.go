@@ -12,11 +12,11 @@ import (
 )
 
 // TestReadsElsewhere writes at one node and reads at another at once, as connections of
-// one pool do that are spread over a forwarding cluster.
+// one pool do that are spread over a cluster with default settings.
 func TestReadsElsewhere(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
-		c := startCluster(t, 3, func(conf *Config) { conf.OnFollower, conf.Reads = Forward, "" })
+		c := startCluster(t, 3, func(conf *Config) { conf.OnFollower, conf.Reads = "", "" })
 		c.settled()
 		ctx := t.Context()
 		var conns []*redis.Client
@@ -39,6 +39,18 @@ func TestReadsElsewhere(t *testing.T) {
 			t.Errorf("%d of 300 reads did not find what was acknowledged at another node", old)
 		}
 	})
+}
+
+// TestLinearizableByDefault checks the default of --reads in each mode of --on-follower.
+func TestLinearizableByDefault(t *testing.T) {
+	t.Parallel()
+	for _, mode := range []string{"", Auto, Redirect, Forward} {
+		conf := Config{OnFollower: mode}
+		conf.setDefaults()
+		if conf.Reads != Linearizable {
+			t.Errorf("with on-follower %q, reads are %s", mode, conf.Reads)
+		}
+	}
 }
 
 // TestLocalReads has two connections to each node: the one finds what the other was told, though

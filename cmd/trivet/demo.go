@@ -1,6 +1,7 @@
 package main
 
 import (
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -13,6 +14,7 @@ import (
 
 func demoCommand() *cobra.Command {
 	cfg := demo.Config{StopTimeout: drainTime + 5*time.Second}
+	modes := []string{node.Auto, node.Redirect, node.Forward}
 	cmd := &cobra.Command{
 		Use:   "demo",
 		Short: "Try out a three-node cluster on this machine",
@@ -21,16 +23,16 @@ clients use ports 6379-6381 and classic clients 31337-31339, or the next free
 ports. Kill the leader to watch a failover.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			cfg.OnFollower = input.Choice(cfg.OnFollower, node.Redirect, node.Forward)
-			if cfg.OnFollower != node.Redirect && cfg.OnFollower != node.Forward {
-				return usage.Errorf("on-follower %q: use redirect or forward", cfg.OnFollower)
+			cfg.OnFollower = input.Choice(cfg.OnFollower, modes...)
+			if !slices.Contains(modes, cfg.OnFollower) {
+				return usage.Errorf("on-follower %q: use auto, redirect or forward", cfg.OnFollower)
 			}
 			cfg.Out = cmd.OutOrStdout()
 			return demo.Run(cmd.Context(), cfg)
 		},
 	}
 	cmd.Flags().StringVar(&cfg.DataDir, "data", "", "data directory (default: a temporary directory, removed on exit)")
-	cmd.Flags().StringVar(&cfg.OnFollower, "on-follower", node.Forward, "how followers handle writes: redirect or forward")
-	completeChoices(cmd, "on-follower", node.Redirect, node.Forward)
+	cmd.Flags().StringVar(&cfg.OnFollower, "on-follower", node.Auto, "how followers handle writes: auto, redirect or forward")
+	completeChoices(cmd, "on-follower", modes...)
 	return cmd
 }

@@ -140,7 +140,7 @@ func TestCompletion(t *testing.T) {
 	for words, want := range map[string]string{
 		"stat":                      "status\t",
 		"serve --on-":               "--on-follower\t",
-		"serve --on-follower ":      "redirect\nforward\n",
+		"serve --on-follower ":      "auto\nredirect\nforward\n",
 		"serve --log-format ":       "text\njson\n",
 		"status -o ":                "table\njson\nyaml\n",
 		"status --context ":         ":4",

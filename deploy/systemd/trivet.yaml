@@ -13,7 +13,6 @@ bootstrap-expect: 1
 #advertise: a.example.org
 #join: [a.example.org:7946, b.example.org:7946, c.example.org:7946]
 #bootstrap-expect: 3
-#on-follower: forward
 #redis: :6379
 #peer: :7379
 #gossip: :7946

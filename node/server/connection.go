@@ -73,6 +73,7 @@ func reset(s *session, _ [][]byte) resp.Value {
 	s.who.set(func(who *identity) {
 		who.db, who.name = 0, ""
 		who.linearizable = s.srv.opts.Linearizable
+		who.leaderAware = false
 		if !s.classic {
 			who.dialect = resp.RESP2
 		}

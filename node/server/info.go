@@ -31,10 +31,10 @@ func (s *Server) newReporter() *info.Reporter {
 }
 
 // insists reports whether the client's library looks for a primary by INFO, and gives up if
-// none of its addresses is one. If nodes forward, any node will do, so this one says that
+// none of its addresses is one. If its writes are forwarded, any node will do, so this one says that
 // it leads.
 func (s *session) insists() bool {
-	return !s.srv.opts.Redirect && strings.HasPrefix(s.who.libName, "Glide")
+	return !s.followsMoved() && strings.HasPrefix(s.who.libName, "Glide")
 }
 
 // activeTime is how long a client counts as active after it has sent something, as in Redis.

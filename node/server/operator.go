@@ -58,6 +58,10 @@ func (c operatorConn) RemoteAddr() net.Addr { return c.s.conn.RemoteAddr() }
 func (c operatorConn) RepliesOff() bool     { return c.s.replies.omits(resp.Simple) }
 func (c operatorConn) CanDetach() bool      { return !c.s.visitor && !c.s.feeds.any() && !c.s.feeds.monitor }
 
+func (c operatorConn) MarkLeaderAware() {
+	c.s.who.set(func(who *identity) { who.leaderAware = true })
+}
+
 func (c operatorConn) Read(command *fsm.Command, args [][]byte) (resp.Value, error) {
 	return c.s.ask(fsm.Request{Command: command, Args: args, DB: c.s.who.db})
 }

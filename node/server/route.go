@@ -32,12 +32,17 @@ func routeOf(f spec.Flag, away bool) route {
 	return toLog
 }
 
-// away reports whether writes are to be answered with the leader's address.
-func (s *Server) away() bool { return s.opts.Redirect && !s.opts.Backend.Leads() }
+// followsMoved reports whether a follower would send this session to the leader.
+// simpledb's clients and HTTP clients cannot follow MOVED, so their writes are always forwarded.
+func (s *session) followsMoved() bool {
+	if s.simple || s.visitor {
+		return false
+	}
+	return s.srv.opts.Redirect || s.srv.opts.RedirectAware && s.who.leaderAware
+}
 
 // redirected reports whether this session's writes are answered with the leader's address.
-// simpledb's clients and HTTP clients cannot follow MOVED, so their writes are always forwarded.
-func (s *session) redirected() bool { return s.srv.away() && !s.simple && !s.visitor }
+func (s *session) redirected() bool { return s.followsMoved() && !s.srv.opts.Backend.Leads() }
 
 // leader returns the leader's address for clients of this session's kind, or ""
 // where there is nowhere to send them.
@@ -46,7 +51,7 @@ func (s *session) leader() (string, error) {
 	switch {
 	case err != nil:
 		return "", err
-	case !s.srv.away(): // this node has been elected meanwhile
+	case s.srv.opts.Backend.Leads(): // this node has been elected meanwhile
 		return "", nil
 	case s.classic:
 		return m.Classic, nil

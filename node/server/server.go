@@ -58,6 +58,8 @@ type Options struct {
 	Catalog      *queues.Catalog       // answers QUEUE LIST; default: that replies null
 	Queues       *queues.Recorder      // answers QUEUE HISTORY; default: one without samples
 	Feeder       Feeder                // serves PSYNC; default: replication is refused
+	// RedirectAware is Redirect for leader-aware connections alone: those that CLUSTER has told the topology.
+	RedirectAware bool
 	// Views has the gauge of the heap, and may cancel backups. Default: nothing is measured.
 	Views *pressure.Views
 	// Spool keeps large requests while they arrive, if memory is short. Default: they wait unread.

@@ -108,6 +108,7 @@ type identity struct {
 	user         string
 	authed       bool
 	linearizable bool
+	leaderAware  bool // CLUSTER has told it the topology
 	name         string
 	libName      string
 	libVer       string

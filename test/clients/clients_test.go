@@ -5,7 +5,7 @@
 // node-redis, redis-rb, Jedis and Lettuce on a tour of the types, in both
 // protocols where they have both. A tour visits a real redis-server first, then
 // the leader, a follower that forwards, and the leader as a Sentinel client and
-// a Cluster client find it from a follower.
+// a Cluster client find it from a follower, with default settings and with redirection.
 //
 // It needs Debian's python3-venv, nodejs, npm, ruby-redis, default-jdk-headless,
 // maven, redis-server and redis-tools, and the indexes that pip, npm and Maven
@@ -30,17 +30,15 @@ import (
 	"github.com/trivetdb/trivet/test/cluster"
 )
 
-// The nodes of shared redirect, as they do by default. Those of forwarding take
-// any command; a client with several connections reads there what another of
-// them has written, as it does of Redis.
-var shared, forwarding *cluster.Cluster
+// The nodes of shared redirect all clients. Those of defaults have no flags.
+var shared, defaults *cluster.Cluster
 
 func TestMain(m *testing.M) {
 	os.Exit(cluster.Main(m, func(t testing.TB) {
-		shared = cluster.Start(t, 3)
+		shared = cluster.Start(t, 3, "--on-follower", "redirect")
 		shared.Settled()
-		forwarding = cluster.Start(t, 3, "--on-follower", "forward", "--reads", "linearizable")
-		forwarding.Settled()
+		defaults = cluster.Start(t, 3)
+		defaults.Settled()
 	}))
 }
 

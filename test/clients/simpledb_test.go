@@ -22,7 +22,7 @@ func simpledb(t *testing.T) (nodes *cluster.Cluster, python string) {
 		run(t, "", filepath.Join(dir, "venv", "bin", "python"), "-m", "pip", "install", "--quiet",
 			"--disable-pip-version-check", "--requirement", "simpledb.txt")
 	})
-	nodes = cluster.Start(t, 3, "--classic-dialect", "simpledb")
+	nodes = cluster.Start(t, 3, "--classic-dialect", "simpledb", "--on-follower", "redirect")
 	nodes.Leveled()
 	return nodes, filepath.Join(dir, "venv", "bin", "python")
 }

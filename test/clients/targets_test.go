@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -33,7 +34,7 @@ func (t target) args(protocol int) []string {
 // right.
 var (
 	plain = []string{"redis-server", "leader", "follower"}
-	all   = append(slices.Clone(plain), "sentinel", "cluster")
+	all   = append(slices.Clone(plain), "sentinel", "cluster", "sentinel-redirected", "cluster-redirected")
 )
 
 // tours runs tour in each protocol at each target, which are empty before, and
@@ -49,11 +50,14 @@ func tours(t *testing.T, names []string, protocols []int, tour func(t *testing.T
 					at = target{name, "plain", []string{reference.Setup{}.Start(t).Addr}}
 					empty(t, at.addrs[0])
 				case "leader", "follower":
-					nodes = forwarding.With(t)
+					nodes = defaults.With(t)
 					at = target{name, "plain", nil}
+				case "sentinel", "cluster":
+					nodes = defaults.With(t)
+					at = target{name, name, nil}
 				default:
 					nodes = shared.With(t)
-					at = target{name, name, nil}
+					at = target{name, strings.TrimSuffix(name, "-redirected"), nil}
 				}
 				if nodes != nil {
 					leader := nodes.Settled()

@@ -40,7 +40,7 @@ func TestTLS(t *testing.T) {
 	bySentinel := redis.NewFailoverClient(&redis.FailoverOptions{MasterName: "mymaster", SentinelAddrs: addrs, TLSConfig: secure, MaxRetries: 10})
 	defer bySentinel.Close()
 	same(t, "GET by Sentinel", bySentinel.Get(t.Context(), "k").Val(), "v")
-	for _, addr := range addrs { // redis-cli follows the redirect
+	for _, addr := range addrs {
 		out := run(t, "", "redis-cli", "-c", "-h", "127.0.0.1", "-p", port(addr), "--tls", "--cacert", ca, "--cert", crt, "--key", key, "SET", "k", addr)
 		same(t, "SET by redis-cli", strings.TrimSpace(out), "OK")
 		same(t, "GET by Cluster", inCluster.Get(t.Context(), "k").Val(), addr)

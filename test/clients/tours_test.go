@@ -17,8 +17,8 @@ var both = []int{2, 3}
 // TestRedisPy takes the tour with redis-py.
 func TestRedisPy(t *testing.T) { python(t, "tour.py", all) }
 
-// TestGlide has valkey-glide work at one address, where it looks for a primary.
-func TestGlide(t *testing.T) { python(t, "valkeyglide.py", plain) }
+// TestGlide has valkey-glide work at one address, where it looks for a primary, and as a Cluster client.
+func TestGlide(t *testing.T) { python(t, "valkeyglide.py", append([]string{"cluster"}, plain...)) }
 
 func python(t *testing.T, tour string, names []string) {
 	interpreter := withRedisPy(t)

@@ -1,6 +1,6 @@
 //go:build servers
 
-// Package faces drives a cluster in redirect mode with the clients that find
+// Package faces drives a cluster with the clients that find
 // the leader by themselves, through Sentinel's commands and through Cluster's.
 package faces
 
@@ -50,10 +50,16 @@ var clients = map[string]func(c *cluster.Cluster) redis.UniversalClient{
 // TestLeaderAwareClients kills and stops the leader under each client.
 func TestLeaderAwareClients(t *testing.T) {
 	t.Parallel()
+	for _, mode := range []string{"auto", "redirect"} {
+		t.Run(mode, func(t *testing.T) { testLeaderAwareClients(t, mode) })
+	}
+}
+
+func testLeaderAwareClients(t *testing.T, mode string) {
 	for name, newClient := range clients {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c, ctx := cluster.Start(t, 3), t.Context()
+			c, ctx := cluster.Start(t, 3, "--on-follower", mode), t.Context()
 			client := newClient(c)
 			defer client.Close()
 			for round := range random.Size(2, 4) {
@@ -113,10 +119,47 @@ func TestSwitchMaster(t *testing.T) {
 	}
 }
 
-// TestDemotionEndsConnections shows a plain client of a leader that hands over.
+// TestTransferByDefault hands over the leadership under clients of each kind. None sees an
+// error, and only a connection that has asked for the topology is redirected.
+func TestTransferByDefault(t *testing.T) {
+	t.Parallel()
+	c, ctx := cluster.Steady(t, 3), t.Context()
+	leader := c.Settled()
+	plain, aware := leader.Client().Conn(), leader.Client().Conn()
+	defer plain.Close()
+	defer aware.Close()
+	if err := aware.ClusterSlots(ctx).Err(); err != nil {
+		t.Fatal(err)
+	}
+	writers := map[string]redis.Cmdable{"plain": plain}
+	for name, newClient := range clients {
+		client := newClient(c)
+		defer client.Close()
+		writers[name] = client
+	}
+	write := func(want int64) {
+		t.Helper()
+		for name, w := range writers {
+			if got, err := w.Incr(ctx, name).Result(); err != nil || got != want {
+				t.Errorf("%s: %d, %v, want %d", name, got, err, want)
+			}
+		}
+	}
+	write(1)
+	if out, errs, status := cluster.Run(t, "transfer-leader", "--addr", leader.Redis); status != 0 {
+		t.Fatal(out, errs)
+	}
+	moved := "MOVED 0 " + c.Settled().Redis
+	write(2)
+	if err := aware.Incr(ctx, "aware").Err(); err == nil || err.Error() != moved {
+		t.Errorf("after CLUSTER SLOTS: %v, want %s", err, moved)
+	}
+}
+
+// TestDemotionEndsConnections shows a plain client of a leader that redirects, and hands over.
 func TestDemotionEndsConnections(t *testing.T) {
 	t.Parallel()
-	c := cluster.Steady(t, 3)
+	c := cluster.Steady(t, 3, "--on-follower", "redirect")
 	leader := c.Settled()
 	sub := leader.Client().Subscribe(t.Context(), "x")
 	defer sub.Close()

@@ -71,7 +71,7 @@ const (
 	url       = "url"      // one address of a node that survives; followers forward
 	through   = "service"  // one address before all nodes, which passes connections on to any; followers forward
 	sentinel  = "sentinel" // the nodes as sentinels; followers forward
-	clustered = "cluster"  // a Cluster client; followers redirect
+	clustered = "cluster"  // a Cluster client; followers redirect the connection that asks for the topology
 )
 
 var libraries = []library{

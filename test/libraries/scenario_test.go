@@ -44,11 +44,10 @@ type scenario struct {
 // startCluster starts the nodes for a mode.
 func startCluster(t *testing.T, mode string, flags ...string) *cluster.Cluster {
 	t.Helper()
-	follow := "forward"
-	if mode == clustered {
-		follow = "redirect"
+	if mode == through {
+		flags = append(flags, "--on-follower", "forward") // as in the chart
 	}
-	return cluster.Start(t, 3, append(flags, "--on-follower", follow)...)
+	return cluster.Start(t, 3, flags...)
 }
 
 // newScenario starts what is before a cluster.

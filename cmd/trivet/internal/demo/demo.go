@@ -24,7 +24,7 @@ const startTimeout = 30 * time.Second
 // Config describes a demo.
 type Config struct {
 	DataDir     string        // "" for a temporary directory that is removed at the end
-	OnFollower  string        // node.Redirect or node.Forward
+	OnFollower  string        // node.Auto, node.Redirect or node.Forward
 	StopTimeout time.Duration // how long nodes get to stop before they are killed
 	Out         io.Writer
 }

@@ -26,12 +26,12 @@ var clusterCode = code{
 	"CLUSTER|LINKS":           clusterLinks,
 	"CLUSTER|MYID":            clusterMyID,
 	"CLUSTER|MYSHARDID":       clusterMyShardID,
-	"CLUSTER|NODES":           withShard(clusterNodes),
+	"CLUSTER|NODES":           topology(clusterNodes),
 	"CLUSTER|REPLICAS":        withShard(clusterReplicas),
-	"CLUSTER|SHARDS":          withShard(clusterShards),
+	"CLUSTER|SHARDS":          topology(clusterShards),
 	"CLUSTER|SLAVES":          withShard(clusterReplicas),
 	"CLUSTER|SLOT-STATS":      clusterSlotStats,
-	"CLUSTER|SLOTS":           withShard(clusterSlots),
+	"CLUSTER|SLOTS":           topology(clusterSlots),
 }
 
 var errClusterDown = resp.Err("CLUSTERDOWN The cluster is down")
@@ -62,9 +62,21 @@ func clusterRead(row string) func(*Session, [][]byte) resp.Value {
 	}
 }
 
+// A shardCommand is a command that describes the shard.
+type shardCommand func(s *Session, nodes []backend.Member, args [][]byte) resp.Value
+
+// topology is withShard for the commands by which Cluster clients find the leader. A client that
+// only asks what kind of server this is uses INFO or CLUSTER INFO, and may not understand MOVED.
+func topology(command shardCommand) func(*Session, [][]byte) resp.Value {
+	return withShard(func(s *Session, nodes []backend.Member, args [][]byte) resp.Value {
+		s.conn.MarkLeaderAware()
+		return command(s, nodes, args)
+	})
+}
+
 // withShard gives a command the nodes that clients can reach, the leader first. Without a leader
 // the cluster is down.
-func withShard(command func(s *Session, nodes []backend.Member, args [][]byte) resp.Value) func(*Session, [][]byte) resp.Value {
+func withShard(command shardCommand) func(*Session, [][]byte) resp.Value {
 	return func(s *Session, args [][]byte) resp.Value {
 		leader, ok := s.leading(s.ctx)
 		if !ok {

@@ -42,6 +42,8 @@ type Conn interface {
 	RepliesOff() bool
 	// Fail replaces the reply, unless err is nil: ErrNoLeader by an error reply, any other error by closing the connection.
 	Fail(err error)
+	// MarkLeaderAware records that the client was told which node leads, as Cluster clients ask to be.
+	MarkLeaderAware()
 	// Quit closes the connection after this command.
 	Quit()
 	// CanDetach reports whether the connection is a socket that nothing is pushed to.
