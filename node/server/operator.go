@@ -13,8 +13,7 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-// MasterName is the name of the cluster in SENTINEL MASTERS. Clients may ask for any name:
-// all mean the cluster.
+// MasterName is the name of the cluster's Sentinel group unless the setting sentinel-name gives another.
 const MasterName = operator.MasterName
 
 // NodeID returns the ID of a node for Redis clients: 40 hexadecimal digits made from its
@@ -55,6 +54,7 @@ type operatorConn struct{ s *session }
 func (c operatorConn) Fail(err error)       { c.s.call.fault = err }
 func (c operatorConn) Quit()                { c.s.end.quit = true }
 func (c operatorConn) RemoteAddr() net.Addr { return c.s.conn.RemoteAddr() }
+func (c operatorConn) Settle() bool         { return c.s.settle() }
 func (c operatorConn) RepliesOff() bool     { return c.s.replies.omits(resp.Simple) }
 func (c operatorConn) CanDetach() bool      { return !c.s.visitor && !c.s.feeds.any() && !c.s.feeds.monitor }
 
@@ -85,10 +85,12 @@ func (c operatorConn) Detach(args [][]byte) (net.Conn, error) {
 // SwitchMaster tells subscribers that the leadership went from one node to another, as
 // Sentinels do. Some clients listen to the name without the plus sign.
 func (s *Server) SwitchMaster(from, to Member) {
+	name, open := s.admin.Group()
+	if !open || !s.users.settled.Load() { // a node that has just started may not know its name
+		return
+	}
 	fromHost, _ := backend.SplitAddr(from.Redis)
 	toHost, _ := backend.SplitAddr(to.Redis)
-	for _, name := range s.admin.MasterNames() {
-		text := fmt.Sprintf("%s %s %s %s %s", name, fromHost, backend.PortOf(from.Redis), toHost, backend.PortOf(to.Redis))
-		s.Deliver([]fsm.Message{{Channel: "+switch-master", Text: text}, {Channel: "switch-master", Text: text}})
-	}
+	text := fmt.Sprintf("%s %s %s %s %s", name, fromHost, backend.PortOf(from.Redis), toHost, backend.PortOf(to.Redis))
+	s.Deliver([]fsm.Message{{Channel: "+switch-master", Text: text}, {Channel: "switch-master", Text: text}})
 }

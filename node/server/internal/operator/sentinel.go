@@ -15,40 +15,23 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-// MasterName is the name of the cluster in SENTINEL MASTERS. Clients may ask for any name:
-// all mean the cluster.
-const MasterName = "mymaster"
-
 // Every node answers as a Redis Sentinel would: the leader is the master, the others are
 // its replicas, and all nodes are sentinels.
 var sentinelCode = code{
-	"SENTINEL|CKQUORUM":                 sentinelQuorum,
+	"SENTINEL|CKQUORUM":                 ofGroup(errNoSuchMaster, sentinelQuorum),
 	"SENTINEL|CONFIG":                   sentinelConfig,
-	"SENTINEL|FAILOVER":                 sentinelFailover,
-	"SENTINEL|GET-PRIMARY-ADDR-BY-NAME": sentinelAddr,
-	"SENTINEL|GET-MASTER-ADDR-BY-NAME":  sentinelAddr,
-	"SENTINEL|MASTER":                   sentinelMaster,
+	"SENTINEL|FAILOVER":                 ofGroup(errNoSuchMaster, sentinelFailover),
+	"SENTINEL|GET-PRIMARY-ADDR-BY-NAME": ofGroup(noAddress, sentinelAddr),
+	"SENTINEL|GET-MASTER-ADDR-BY-NAME":  ofGroup(noAddress, sentinelAddr),
+	"SENTINEL|MASTER":                   ofGroup(errNoSuchMaster, sentinelMaster),
 	"SENTINEL|MASTERS":                  sentinelMasters,
 	"SENTINEL|MYID":                     clusterMyID,
 	"SENTINEL|PRIMARIES":                sentinelMasters,
-	"SENTINEL|PRIMARY":                  sentinelMaster,
-	"SENTINEL|REPLICAS":                 sentinelReplicas,
+	"SENTINEL|PRIMARY":                  ofGroup(errNoSuchMaster, sentinelMaster),
+	"SENTINEL|REPLICAS":                 ofGroup(errNoSuchMaster, sentinelReplicas),
 	"SENTINEL|RESET":                    sentinelReset,
-	"SENTINEL|SENTINELS":                sentinelSentinels,
-	"SENTINEL|SLAVES":                   sentinelReplicas,
-}
-
-// MasterNames returns the names under which Sentinel clients find the cluster. One that stands in for a group of
-// Redis servers has none while it follows a primary, so that clients ask that group's Sentinels.
-func (s *Service) MasterNames() []string {
-	switch name := strings.TrimSpace(s.SentinelName()); {
-	case name == "":
-		return []string{MasterName}
-	case s.ReadOnly.Load():
-		return nil
-	default:
-		return slices.Compact([]string{name, MasterName})
-	}
+	"SENTINEL|SENTINELS":                ofGroup(errNoSuchMaster, sentinelSentinels),
+	"SENTINEL|SLAVES":                   ofGroup(errNoSuchMaster, sentinelReplicas),
 }
 
 // leading returns the leader, and waits up to membersTime for one. A removed node does not
@@ -67,8 +50,8 @@ func (s *Service) leading(ctx context.Context) (backend.Member, bool) {
 // node.
 func sentinelAddr(s *Session, _ [][]byte) resp.Value {
 	m, ok := s.leading(s.ctx)
-	if !ok || s.MasterNames() == nil {
-		return resp.Value{Kind: resp.NullArray}
+	if !ok {
+		return noAddress
 	}
 	host, _ := backend.SplitAddr(m.Redis)
 	return resp.Strs(host, backend.PortOf(m.Redis))
@@ -91,15 +74,7 @@ func sentinelQuorum(s *Session, _ [][]byte) resp.Value {
 	return resp.Status(fmt.Sprintf("OK %d usable Sentinels. Quorum and failover authorization can be reached", alive))
 }
 
-func sentinelMaster(s *Session, args [][]byte) resp.Value {
-	switch names := s.MasterNames(); {
-	case names == nil:
-		return resp.Err("ERR No such master with that name")
-	case string(args[2]) == names[0]:
-		return describeMaster(s, names[0])
-	}
-	return describeMaster(s, MasterName)
-}
+func sentinelMaster(s *Session, args [][]byte) resp.Value { return describeMaster(s, string(args[2])) }
 
 // describeMaster describes this node while there is no leader, with flags that say that the
 // master is down.
@@ -142,20 +117,21 @@ func sentinelFailover(s *Session, _ [][]byte) resp.Value {
 	return reply.Done(s.Backend.Transfer(s.ctx, ""))
 }
 
-func sentinelReset(_ *Session, args [][]byte) resp.Value {
+func sentinelReset(s *Session, args [][]byte) resp.Value {
+	name, ok := s.watched()
 	names := fsm.NewMatcher(cost.Limit)
-	if names.Match(string(args[2]), MasterName) {
+	if ok && names.Match(string(args[2]), name) {
 		return resp.Int(1)
 	}
 	return resp.Int(0)
 }
 
 func sentinelMasters(s *Session, _ [][]byte) resp.Value {
-	list := resp.List()
-	for _, name := range s.MasterNames() {
-		list.Elems = append(list.Elems, describeMaster(s, name))
+	name, ok := s.watched()
+	if !ok {
+		return resp.List()
 	}
-	return list
+	return resp.List(describeMaster(s, name))
 }
 
 func sentinelReplicas(s *Session, _ [][]byte) resp.Value {

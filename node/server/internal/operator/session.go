@@ -28,6 +28,8 @@ type Service struct {
 	ReadOnly     *atomic.Bool                // the cluster follows a primary
 	SentinelName func() string               // returns that setting
 	Go           func(func(context.Context)) // starts background work, which a shutdown waits for
+
+	otherGroups groupWarnings
 }
 
 // A Conn is a client's connection, during one of its commands.
@@ -42,6 +44,8 @@ type Conn interface {
 	RepliesOff() bool
 	// Fail replaces the reply, unless err is nil: ErrNoLeader by an error reply, any other error by closing the connection.
 	Fail(err error)
+	// Settle waits a short time until the node has caught up with the leader once, and reports whether it has.
+	Settle() bool
 	// MarkLeaderAware records that the client was told which node leads, as Cluster clients ask to be.
 	MarkLeaderAware()
 	// Quit closes the connection after this command.
