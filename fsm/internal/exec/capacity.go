@@ -40,8 +40,13 @@ func (s *Store) PinnedLimit() int {
 // Crowded reports whether too much is pinned. An entry that begins below the limit counts as below
 // it to its end, which saves each write a sum over all databases; see pinnedLine.
 func (s *Store) Crowded() bool {
+	return s.Entry.pinnedBefore > s.PinnedLimit() && s.ExceedsPinnedLimit()
+}
+
+// ExceedsPinnedLimit reports whether an entry that began now would be Crowded.
+func (s *Store) ExceedsPinnedLimit() bool {
 	limit := s.PinnedLimit()
-	return limit > 0 && s.Entry.pinnedBefore > limit && s.Keys.Pinned() > limit
+	return limit > 0 && s.Keys.Pinned() > limit
 }
 
 // gauges is a Store as the Gauges of a shortage.
