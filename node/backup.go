@@ -34,7 +34,7 @@ type backups struct {
 	peers   *peer.Directory
 	views   *pressure.Views
 
-	last   atomic.Int64 // when a client last got a backup from this node, in Unix seconds; 0 for never
+	last   atomic.Int64 // when a client last got a backup from the cluster, in Unix seconds; 0 for never
 	saving task.Mutex   // held while a named backup is written
 }
 
@@ -91,6 +91,16 @@ func (b *backups) record(at time.Time) {
 	b.last.Store(at.Unix())
 	if err := os.WriteFile(filepath.Join(b.path, lastBackupName), strconv.AppendInt(nil, at.Unix(), 10), 0o600); err != nil {
 		b.log.Warn("cannot save the time of the backup; it will be lost on restart", "err", err)
+	}
+}
+
+// learn records the newest backup that another member has reported, so that the cluster remembers it when that member
+// is gone. A time from a clock that was ahead would hide all later ones, so it has to wait.
+func (b *backups) learn(context.Context) {
+	for _, m := range b.replica.Group().Members() {
+		if s, _ := b.peers.Last(m.ID); s.BackupTime > b.last.Load() && s.BackupTime <= time.Now().Unix() {
+			b.record(time.Unix(s.BackupTime, 0))
+		}
 	}
 }
 

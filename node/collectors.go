@@ -15,6 +15,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/internal/backend"
 	"github.com/trivetdb/trivet/node/internal/clock"
 	"github.com/trivetdb/trivet/node/internal/consensus"
 	"github.com/trivetdb/trivet/node/internal/peer"
@@ -83,6 +84,27 @@ func clusterCollector(group *consensus.Group, peers *peer.Directory) collector {
 		out.gauge(votersDesc, voters)
 		out.gauge(votersReachableDesc, reachable)
 	}, reachableDesc, votersDesc, votersReachableDesc)
+}
+
+var (
+	refusedDesc       = prometheus.NewDesc("trivet_producers_refused", "1 if producers get errors, by reason: max-memory, pinned-memory, disk or queue-limit. Leader only.", []string{"reason"}, nil)
+	neverBackedUpDesc = prometheus.NewDesc("trivet_never_backed_up", "1 if the cluster has keys and follows no primary, but has no archive and has never been backed up. Leader only.", nil, nil)
+	sharedMachineDesc = prometheus.NewDesc("trivet_voters_sharing_machine", "Voters that share a machine whose loss would cost the quorum. Leader only.", nil, nil)
+)
+
+// problemsCollector has the alerts see what trivet status and trivet doctor do. Only the leader hears from all members.
+func problemsCollector(r *reporter) collector {
+	return newCollector(func(out samples) {
+		if !r.group.Leads() {
+			return
+		}
+		s := r.reportWith(r.remembered())
+		for _, reason := range []backend.Refusal{backend.RefusedMaxMemory, backend.RefusedPinned, backend.RefusedDisk, backend.RefusedQueueLimit} {
+			out.gauge(refusedDesc, truth(slices.Contains(s.Node.Refused, reason)), string(reason))
+		}
+		out.gauge(neverBackedUpDesc, truth(s.NeverBackedUp()))
+		out.gauge(sharedMachineDesc, float64(len(backend.SharedMachine(s.Members))))
+	}, refusedDesc, neverBackedUpDesc, sharedMachineDesc)
 }
 
 // clockCollector tells how wrong the machine's clock is.

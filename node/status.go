@@ -11,6 +11,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/internal/audit"
+	"github.com/trivetdb/trivet/node/internal/backend"
 	"github.com/trivetdb/trivet/node/internal/consensus"
 	"github.com/trivetdb/trivet/node/internal/consensus/lead"
 	"github.com/trivetdb/trivet/node/internal/health"
@@ -43,6 +44,7 @@ type reporter struct {
 	keyring    *peerauth.Keyring // may be nil
 	auditor    *audit.Auditor
 	holdsJobs  func() bool
+	fullQueues fullQueues
 
 	lastLeader atomic.Pointer[knownLeader]
 }
@@ -63,7 +65,7 @@ func (r *reporter) self() peer.Status {
 		Member: server.Member{
 			Name: r.cfg.Name, ID: r.group.ID(), Role: p.Role, Voter: listed.Voter, Alive: true, Term: p.Term, Applied: r.replica.Applied(),
 			Peer: r.addresses.peer, Redis: r.addresses.redis, Classic: r.addresses.classic, HTTP: r.addresses.http,
-			Version: r.cfg.Version, Level: r.replica.Level(), NewestLevel: r.membership.ClaimedLevel(),
+			Version: r.cfg.Version, Machine: thisMachine(), Level: r.replica.Level(), NewestLevel: r.membership.ClaimedLevel(),
 			DiskFull: r.disk.Full(), JobsHeld: r.holdsJobs(), BusyMillis: r.replica.Busy().Milliseconds(), Usage: r.usage(),
 			Stranded: r.group.Stranded(r.replica.Applied()), Behind: !r.replica.Current() || lag > health.MaxLag && !r.health.CaughtUp(),
 			SnapshotTime: snapshotTime(r.dir.NewestSnapshot().ID), BackupTime: r.backups.last.Load(),
@@ -119,6 +121,31 @@ func (r *reporter) local() server.Status {
 	s.IgnoredPrimary = r.external.standby.ignored()
 	s.ExpiredKeys, s.EvictedKeys, s.DataBytes = sum.Expired, sum.Evicted, sum.Bytes
 	s.ExpiringHashes, s.ExpiredFields, s.PopsInTransit = sum.ExpiringHashes, sum.ExpiredFields, sum.PopsInTransit
+	if sum.Fullness.MaxMemory {
+		s.Refused = append(s.Refused, backend.RefusedMaxMemory)
+	}
+	if sum.Fullness.Pinned {
+		s.Refused = append(s.Refused, backend.RefusedPinned)
+	}
+	if sum.Fullness.Disk || self.Short {
+		s.Refused = append(s.Refused, backend.RefusedDisk)
+	}
+	return s
+}
+
+// report describes this node and all members, and says what is wrong.
+func (r *reporter) report(ctx context.Context) server.ClusterStatus {
+	return r.reportWith(r.members(ctx))
+}
+
+// reportWith is report, given the members.
+func (r *reporter) reportWith(members []server.Member) server.ClusterStatus {
+	s := server.ClusterStatus{Node: r.local(), Members: members}
+	s.Node.FullQueues = r.fullQueues.find()
+	if len(s.Node.FullQueues) > 0 {
+		s.Node.Refused = append(s.Node.Refused, backend.RefusedQueueLimit)
+	}
+	s.Problems = s.Diagnose()
 	return s
 }
 
@@ -188,9 +215,22 @@ func (r *reporter) recall(m peer.Member) server.Member {
 	s, _ := r.links.peers.Last(m.ID)
 	return server.Member{
 		Name: m.Name, ID: m.ID, Peer: m.Addr, Displaced: r.links.peers.Displaced(m.ID),
-		Redis: s.Redis, Classic: s.Classic, HTTP: s.HTTP, Version: s.Version, NewestLevel: s.NewestLevel,
+		Redis: s.Redis, Classic: s.Classic, HTTP: s.HTTP, Version: s.Version, Machine: s.Machine, NewestLevel: s.NewestLevel,
 		SnapshotTime: s.SnapshotTime, BackupTime: s.BackupTime,
 	}
+}
+
+// remembered describes all members without asking them.
+func (r *reporter) remembered() (members []server.Member) {
+	for _, m := range r.group.Members() {
+		known := r.recall(m)
+		if m.ID == r.group.ID() {
+			known = r.self().Member
+		}
+		known.Voter = m.Voter
+		members = append(members, known)
+	}
+	return members
 }
 
 // A member counts as connected if it has answered within heardWithin. The leader asks twice a second.

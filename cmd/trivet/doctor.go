@@ -15,9 +15,9 @@ func doctorCommand() *cobra.Command {
 	c, f := &admin.Client{}, &display.Format{}
 	cmd := &cobra.Command{
 		Use: "doctor", Short: "Check the cluster for problems and suggest fixes", Args: noArgs,
-		Long: `Check the members, the network between them, disks, clocks, limits, certificates
-and versions for current or imminent problems. The thresholds are the same as in
-the Prometheus alerts.
+		Long: `Check the members, the network between them, disks, clocks, limits, backups,
+certificates and versions for current or imminent problems. The thresholds are
+the same as in the Prometheus alerts.
 
 Run this command from a machine that can reach every node's Redis and HTTP
 ports. Anything that cannot be checked is reported as a warning. The exit status

@@ -17,11 +17,14 @@ import (
 
 func statusCommand() *cobra.Command {
 	c, f := &admin.Client{}, &display.Format{}
-	asJSON, storage := false, false
+	asJSON, storage, safeToStop := false, false, false
 	cmd := &cobra.Command{
 		Use: "status", Short: "Show the cluster's nodes and any problems", Args: noArgs,
 		Long: `Show the cluster's nodes. If there is a problem, print how to fix it and exit
-with status 1.
+with status 1. That includes refused producers and an archive that is behind.
+
+Before you stop or restart a node, wait until --safe-to-stop exits with 0. It
+fails only for problems of the members, so a full cluster can still be upgraded.
 
 LAG is the number of log entries that a node is behind. LEVEL is the cluster
 level, which determines the features that are enabled. NEWEST is the highest
@@ -49,12 +52,19 @@ will be full, if it is filling.`,
 			err = f.Print(cmd.OutOrStdout(), json.RawMessage(text), table)
 			noteBusy(cmd.ErrOrStderr(), s.Members)
 			noteReplication(cmd.ErrOrStderr(), &s.Node)
-			return errors.Join(err, admin.Problems(s), catchingUp(s.Members))
+			if !safeToStop {
+				return errors.Join(err, admin.Problems(s), catchingUp(s.Members))
+			}
+			if others := admin.OtherProblems(s); others != nil {
+				fmt.Fprintln(cmd.ErrOrStderr(), display.EscapeError(others))
+			}
+			return errors.Join(err, admin.NodeProblems(s), catchingUp(s.Members))
 		},
 	}
 	addConnectionFlags(cmd, c)
 	addFormatFlag(cmd, f)
 	addWideFlag(cmd, f)
+	cmd.Flags().BoolVar(&safeToStop, "safe-to-stop", false, "exit with 1 only if a member is down, behind or otherwise unable to stand in for another (default false)")
 	cmd.Flags().BoolVar(&storage, "storage", false, "show each node's memory and disk instead (default false)")
 	cmd.Flags().BoolVar(&asJSON, "json", false, "same as --format json (default false)")
 	cmd.Flags().Lookup("json").Hidden = true
@@ -85,9 +95,6 @@ func noteReplication(out io.Writer, node *server.Status) {
 	}
 	if age := node.Feed.ArchiveAge; age != nil {
 		fmt.Fprintf(out, "the archive's newest recoverable moment is %v old\n", time.Duration(*age)*time.Second)
-		if *age > 60 {
-			fmt.Fprintln(out, "WARNING: the archive has fallen behind; read the archiver's log")
-		}
 	}
 	if gap := time.Unix(node.Feed.ArchiveGap, 0); time.Since(gap) < 24*time.Hour {
 		fmt.Fprintln(out, "the archive has a gap before", gap.Format(time.RFC3339))

@@ -20,9 +20,18 @@ type (
 	Usage           = backend.Usage
 	Status          = backend.Status
 	ClusterStatus   = backend.ClusterStatus
+	Problem         = backend.Problem
+	FullQueue       = backend.FullQueue
 	LinkStatus      = backend.LinkStatus
 	FeedStatus      = backend.FeedStatus
 	ExternalReplica = backend.ExternalReplica
+)
+
+// What a Problem is about.
+const (
+	CheckProducers = backend.CheckProducers
+	CheckArchive   = backend.CheckArchive
+	CheckBackup    = backend.CheckBackup
 )
 
 // The errors of a Backend.

@@ -236,6 +236,10 @@ func (a *alone) Status() Status {
 	return st
 }
 
+func (a *alone) Report(ctx context.Context) ClusterStatus {
+	return ClusterStatus{Node: a.Status(), Members: a.Members(ctx)}
+}
+
 func (a *alone) Members(context.Context) []Member { return []Member{a.Status().Member, other} }
 
 func (a *alone) ask(what, name string) error {

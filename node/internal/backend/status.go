@@ -22,6 +22,7 @@ type Member struct {
 	Classic string `json:"classic"` // for classic clients
 	HTTP    string `json:"http"`    // for probes and metrics
 	Version string `json:"version"`
+	Machine string `json:"machine,omitempty"` // that it runs on; "" if it does not say
 	// Level is the cluster's level in the node's state, NewestLevel the highest one that
 	// its version knows; see fsm.NewestLevel.
 	Level       uint64 `json:"level"`
@@ -35,11 +36,15 @@ type Member struct {
 	Behind bool `json:"behind,omitempty"`
 	// Displaced means that another node answers at its address, as after a start with an empty data directory.
 	Displaced bool `json:"displaced,omitempty"`
+	// Damaged means that its snapshot or cold data are damaged: it serves no clients and does not lead, but still votes, until it has a fresh copy.
+	Damaged bool `json:"damaged,omitempty"`
+	// Dropped is the path, on its machine, of the oldest backup that it has made of committed writes which the cluster has lost; "" for none.
+	Dropped string `json:"dropped,omitempty"`
 	// BusyMillis is how long it has been applying its current log entry; 0 for less than a second.
 	BusyMillis int64 `json:"busy_ms"`
 	Usage
 	SnapshotTime int64 `json:"snapshot_time"` // of its newest snapshot, Unix seconds; 0 for none
-	BackupTime   int64 `json:"backup_time"`   // of the last backup that a client got from it, Unix seconds; 0 for none
+	BackupTime   int64 `json:"backup_time"`   // of the cluster's last backup that it knows of, Unix seconds; 0 for none
 	// Diverged means that its data differs from the majority's: it serves no clients, and is being
 	// replaced. Disputed means that it differs from another voter's, and no copy has a majority.
 	Diverged     bool  `json:"diverged"`
@@ -95,6 +100,10 @@ type Status struct {
 
 	IgnoredPrimary string `json:"ignored_primary,omitempty"` // its --standby-of, if the cluster was in use and does not follow that
 
+	// Refused says why producers get errors. Only a ClusterStatus has RefusedQueueLimit, and the first FullQueues.
+	Refused    []Refusal   `json:"refused,omitempty"`
+	FullQueues []FullQueue `json:"full_queues,omitempty"`
+
 	// These are only for INFO.
 	ExpiringHashes [fsm.Databases]int `json:"-"` // by database, the hashes with fields that expire
 	ExpiredFields  uint64             `json:"-"`
@@ -103,8 +112,9 @@ type Status struct {
 
 // A ClusterStatus is what RAFT STATUS answers, as JSON.
 type ClusterStatus struct {
-	Node    Status   `json:"node"`    // the one that answers
-	Members []Member `json:"members"` // all, with that one
+	Node     Status    `json:"node"`               // the one that answers
+	Members  []Member  `json:"members"`            // all, with that one
+	Problems []Problem `json:"problems,omitempty"` // see Diagnose
 }
 
 // A LinkStatus describes the link of a cluster that follows a primary. All its nodes show the same.

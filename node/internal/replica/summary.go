@@ -15,6 +15,7 @@ type Summary struct {
 	PopsInTransit  int    // see fsm.State.PopsInTransit
 	Hold           fsm.Hold
 	Footprint      fsm.Footprint
+	Fullness       fsm.Fullness
 	Link           fsm.Link
 	Feed           fsm.Feed
 	Settings       *fsm.Settings
@@ -35,6 +36,7 @@ func summarize(s *fsm.State) Summary {
 	sum.allowance.spent, sum.allowance.left, sum.allowance.holds = s.Allowance()
 	sum.allowance.made, sum.allowance.early = s.Grant()
 	sum.Link, sum.Feed, sum.Evicted, sum.Settings = s.Link(), s.Feed(), s.Evicted(), s.Settings()
+	sum.Fullness = s.Fullness()
 	for db := range fsm.Databases {
 		sum.Keys[db], sum.Expiring[db], sum.ExpiringHashes[db] = s.Len(db), s.Expiring(db), s.ExpiringHashes(db)
 	}

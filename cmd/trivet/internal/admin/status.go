@@ -28,14 +28,36 @@ func ParseStatus(reply string, err error) (s server.ClusterStatus, _ error) {
 }
 
 // Problems returns an error that lists what is wrong in s and how to fix it, or nil.
-func Problems(s server.ClusterStatus) error {
+func Problems(s server.ClusterStatus) error { return errors.Join(NodeProblems(s), OtherProblems(s)) }
+
+// OtherProblems returns the problems that are no reason to put off a restart, which may be their fix.
+func OtherProblems(s server.ClusterStatus) error {
+	errs := []error{LinkProblem(s.Node.Link)}
+	for _, p := range Diagnose(s) {
+		if p.Failure {
+			errs = append(errs, fmt.Errorf("%s; %s", p.What, p.Advice))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// Diagnose returns what the node has found. A node that finds nothing may be too old to look.
+func Diagnose(s server.ClusterStatus) []server.Problem {
+	if s.Problems != nil {
+		return s.Problems
+	}
+	return s.Diagnose()
+}
+
+// NodeProblems returns the problems that make it unsafe to stop a node.
+func NodeProblems(s server.ClusterStatus) error {
 	if s.Node.Removed {
 		return fmt.Errorf("%s was removed from the cluster and serves no clients; these are the members it last knew. Restart it to rejoin", s.Node.Name)
 	}
 	if len(s.Members) == 0 {
 		return fmt.Errorf("%s has not joined a cluster yet; its log says what it is waiting for", s.Node.Name)
 	}
-	errs := []error{LinkProblem(s.Node.Link)}
+	var errs []error
 	if s.Node.LeaderID == "" {
 		errs = append(errs, noLeader(s))
 	} else if stalled(s.Members) {
@@ -43,15 +65,6 @@ func Problems(s server.ClusterStatus) error {
 	}
 	if names := s.Node.Strangers; len(names) > 0 {
 		errs = append(errs, fmt.Errorf("there are two clusters: %s is in one, and %s in another. Both may have accepted writes. Back up the one that you give up, then restart its nodes with empty data directories", s.Node.Name, strings.Join(names, ", ")))
-	}
-	if primary := s.Node.IgnoredPrimary; primary != "" {
-		errs = append(errs, fmt.Errorf("the cluster is not a standby of %s, because it was in use: remove --standby-of, or replace its data with trivet import --follow --replace", primary))
-	}
-	if s.Node.PinnedLimit > 0 && s.Node.Pinned > s.Node.PinnedLimit {
-		errs = append(errs, errors.New("keys and other pinned data have reached their memory limit, so commands that add data fail: drain queues, delete keys, or give every node more memory"))
-	}
-	if s.Node.JobsHeld {
-		errs = append(errs, errors.New("workers get no more jobs, because there is no space for their results and subtasks: delete results or unwanted jobs, or add memory or disk space"))
 	}
 	var disputed []string
 	for _, m := range s.Members {
@@ -68,8 +81,6 @@ func Problems(s server.ClusterStatus) error {
 		}
 		if m.Stranded {
 			errs = append(errs, fmt.Errorf("%s has fallen behind, and has no disk space for the leader's data: enlarge its volume, and start any voter that is down", m.Name))
-		} else if m.DiskFull {
-			errs = append(errs, fmt.Errorf("%s has a full disk: drain queues, free some space, or enlarge it", m.Name))
 		}
 	}
 	if len(disputed) > 0 {

@@ -20,7 +20,7 @@ func Examine(ctx context.Context, c *admin.Client) ([]Finding, error) {
 	return append(checkCluster(s), slices.Concat(ofNodes...)...), nil
 }
 
-// checkCluster checks the membership, the versions, the cluster level, the replicas, the archive and the link to a primary.
+// checkCluster checks the membership, the versions, the cluster level, the replicas, the link to a primary, and what the node has diagnosed.
 func checkCluster(s server.ClusterStatus) []Finding {
 	var link []Finding
 	if l := s.Node.Link; l != nil {
@@ -28,17 +28,9 @@ func checkCluster(s server.ClusterStatus) []Finding {
 		if err := admin.LinkProblem(l); err != nil {
 			link[0].State, link[0].Advice = Wrong, err.Error()
 		}
-		s.Node.Link = nil // so that it does not count against the members
-	}
-	if age := s.Node.Feed.ArchiveAge; age != nil {
-		archive := Finding{"cluster", "archive", OK, fmt.Sprintf("%v old", time.Duration(*age)*time.Second), ""}
-		if *age > 60 {
-			archive.State, archive.Advice = Wrong, "read the archiver's log; if it is off for good, run \"trivet backup --forget-archive\""
-		}
-		link = append(link, archive)
 	}
 	members := Finding{"cluster", "members", OK, fmt.Sprintf("%d, all answer", len(s.Members)), ""}
-	if err := admin.Problems(s); err != nil {
+	if err := admin.NodeProblems(s); err != nil {
 		members.State, members.Detail, members.Advice = Wrong, "need attention", strings.ReplaceAll(err.Error(), "\n", "; ")
 	}
 	versions := map[string]bool{}
@@ -58,7 +50,33 @@ func checkCluster(s server.ClusterStatus) []Finding {
 		levels.State, levels.Detail = Warning, fmt.Sprintf("%d, all know %d", level, newest)
 		levels.Advice = "the leader raises it within seconds once all members answer; if not, a node has --max-level"
 	}
-	return append([]Finding{members, checkVoters(s.Members), version, levels, checkReplicas(s.Members, time.Now())}, link...)
+	return slices.Concat([]Finding{members, checkVoters(s.Members), version, levels, checkReplicas(s.Members, time.Now())}, link, checkProblems(s))
+}
+
+// checkProblems returns a finding for each problem that the node has diagnosed, and for the main checks that have none.
+func checkProblems(s server.ClusterStatus) (found []Finding) {
+	for _, p := range admin.Diagnose(s) {
+		f := Finding{"cluster", p.Check, Warning, p.What, p.Advice}
+		if p.Failure {
+			f.State = Wrong
+		}
+		found = append(found, f)
+	}
+	pass := func(check, detail string) {
+		if !slices.ContainsFunc(found, func(f Finding) bool { return f.Check == check }) {
+			found = append(found, Finding{"cluster", check, OK, detail, ""})
+		}
+	}
+	if s.Node.Link == nil {
+		pass(server.CheckProducers, "no limit is reached")
+	}
+	if age := s.Node.Feed.ArchiveAge; age != nil {
+		pass(server.CheckArchive, fmt.Sprintf("%v old", time.Duration(*age)*time.Second))
+	}
+	if at := s.Node.BackupTime; at > 0 {
+		pass(server.CheckBackup, "last taken "+time.Unix(at, 0).UTC().Format(time.RFC3339))
+	}
+	return found
 }
 
 // checkVoters reports how many more voters can fail before the cluster loses its majority.

@@ -26,6 +26,7 @@ func TestCheckCluster(t *testing.T) {
 	want := []string{
 		"members: wrong: need attention", "voters: warning: 2, 0 may fail",
 		"versions: warning: 2 different ones", "level: warning: 1, all know 2", "replicas: ok: not compared yet",
+		"producers: ok: no limit is reached",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)

@@ -24,7 +24,10 @@ function announce(now) {
   last = now
 }
 
-function* cluster({ members, node, paused }) {
+/** @param {string} clause */
+const sentence = clause => `${clause[0].toUpperCase()}${clause.slice(1)}.`
+
+function* cluster({ members, node, paused, problems = [] }) {
   const voters = members.filter(m => m.voter), alive = voters.filter(m => m.alive), need = Math.floor(voters.length / 2) + 1
   if (alive.length < need) {
     yield ['bad', 'The cluster has no quorum, so writes are blocked.', `Start ${plural(need - alive.length, 'more node')}. If their data is lost, see docs/backup.md.`]
@@ -38,10 +41,9 @@ function* cluster({ members, node, paused }) {
     yield ['bad', `The data on ${disputed.map(m => m.name).join(', ')} differs, and no copy has a majority.`,
       'Clients may get different answers. Start any voter that is down, or choose the copy to keep below.']
   }
-  if (node.pinned_limit_bytes && node.pinned_bytes > node.pinned_limit_bytes * 0.8) {
-    const todo = 'Drain queues, delete finished jobs, or give every node more memory.'
-    if (node.pinned_bytes > node.pinned_limit_bytes) yield ['bad', 'Keys have filled the memory, so writes that add data fail.', todo]
-    else yield ['late', 'Keys are close to filling the memory.', `At the limit, writes that add data fail. ${todo}`]
+  for (const p of problems) yield [p.failure ? 'bad' : 'hint', sentence(p.what), sentence(p.advice)]
+  if (node.pinned_bytes > node.pinned_limit_bytes * 0.8 && node.pinned_bytes <= node.pinned_limit_bytes) {
+    yield ['late', 'Keys are close to filling the memory.', 'At the limit, writes that add data fail. Drain queues, delete finished jobs, or give every node more memory.']
   }
   if (node.link) yield link(node.link)
   for (const r of node.feed?.replicas ?? []) {
@@ -52,11 +54,9 @@ function* cluster({ members, node, paused }) {
     yield ['late', 'The nodes run different versions.', 'Finish the upgrade. New features stay off until then.']
   }
   const last = Math.max(...members.map(m => m.backup_time ?? 0))
-  const archived = node.feed?.archive_age_seconds
-  if (archived !== undefined) {
-    if (archived > 60) yield ['late', 'The archive is behind.', `Its newest recoverable moment was ${ago(Date.now() / 1000 - archived)}. Read the log of trivet backup --follow.`]
-  } else if (!last) yield ['hint', 'No backup has been recorded.', 'Take one below, or schedule trivet backup.']
-  else if (Date.now() / 1000 - last > 7 * 86400) yield ['hint', `The last backup was taken ${ago(last)}.`, 'Take another below.']
+  if (last && node.feed?.archive_age_seconds === undefined && Date.now() / 1000 - last > 7 * 86400) {
+    yield ['hint', `The last backup was taken ${ago(last)}.`, 'Take another below.']
+  }
   if (node.removed) yield ['bad', 'This node was removed from the cluster.', 'Restart it to rejoin.']
 }
 
@@ -84,10 +84,10 @@ function* node(m) {
     yield ['late', `${m.name} was replaced because its data differed.`,
       `That was ${ago(m.evidence_time)}. Check its hardware and report it, then delete the evidence folder in its data directory.`]
   }
-  if (m.disk_full) yield ['bad', `The disk on ${m.name} is full.`, 'Drain queues, delete keys, or add disk space.']
-  else if (m.disk_seconds_to_full && m.disk_seconds_to_full < soon) {
+  if (m.stranded) yield ['bad', `${m.name} has no disk space to catch up.`, 'Enlarge its volume.']
+  if (!m.disk_full && m.disk_seconds_to_full && m.disk_seconds_to_full < soon) {
     yield ['late', `The disk on ${m.name} is filling up.`, `At this rate it is full in ${span(m.disk_seconds_to_full)}. Add workers or disk space.`]
-  } else if (m.disk_bytes && m.disk_free_bytes < Math.min(m.disk_bytes / 10, scarce)) {
+  } else if (!m.disk_full && m.disk_bytes && m.disk_free_bytes < Math.min(m.disk_bytes / 10, scarce)) {
     yield ['late', `${m.name} has ${bytes(m.disk_free_bytes)} of disk space left.`, 'Add disk space. A node with a full disk rejects writes that add data.']
   }
   if (m.memory_limit_bytes && m.memory_bytes > m.memory_limit_bytes * 0.9) {
