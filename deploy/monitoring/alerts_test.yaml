@@ -557,3 +557,52 @@ tests:
               summary: Requests keep ending at a limit
               description: A library's scheduler or cleanup may be stuck. "trivet run-now QUEUE --due" and "trivet delete" do that work in batches.
               runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetrequestsatlimit
+  - name: a cluster that hovers at a limit across a leader change, and one that touches it once
+    interval: 15s
+    input_series:
+      - {series: 'trivet_producers_refused{job="full", instance="a", reason="max-memory"}', values: 0x7 1 0 1 1 stale}
+      - {series: 'trivet_producers_refused{job="full", instance="b", reason="max-memory"}', values: _x13 1 0 1 1 0 1 1 1 0x10}
+      - {series: 'trivet_producers_refused{job="once", instance="a", reason="disk"}', values: 0x12 1 0x20}
+    alert_rule_test:
+      - {eval_time: 3m, alertname: TrivetProducersRefused, exp_alerts: []}
+      - {eval_time: 7m, alertname: TrivetProducersRefused, exp_alerts: []}
+      - eval_time: 5m
+        alertname: TrivetProducersRefused
+        exp_alerts:
+          - exp_labels: {severity: critical, job: full, reason: max-memory}
+            exp_annotations:
+              summary: trivet refuses new jobs (max-memory)
+              description: Producers get errors, because the cluster or a queue is at a limit. "trivet status" says what to do.
+              runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetproducersrefused
+  - name: voters that share a machine, and some that do so only during a drain
+    interval: 1m
+    input_series:
+      - {series: 'trivet_voters_sharing_machine{job="shared", instance="a"}', values: 2x20}
+      - {series: 'trivet_voters_sharing_machine{job="drain", instance="a"}', values: 0x9 2x9 0}
+    alert_rule_test:
+      - {eval_time: 14m, alertname: TrivetSharedMachine, exp_alerts: []}
+      - eval_time: 18m
+        alertname: TrivetSharedMachine
+        exp_alerts:
+          - exp_labels: {severity: warning, job: shared}
+            exp_annotations:
+              summary: 2 of trivet's voters share a machine
+              description: If that machine fails, the cluster stops. "trivet doctor" names the nodes. Move one of them to another machine.
+              runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetsharedmachine
+  - name: a cluster without a backup whose leader changes, and one whose first nightly backup comes after 24 hours
+    interval: 5m
+    input_series:
+      - {series: 'trivet_never_backed_up{job="never", instance="a"}', values: 1x100 stale}
+      - {series: 'trivet_never_backed_up{job="never", instance="b"}', values: _x102 1x210}
+      - {series: 'trivet_never_backed_up{job="nightly", instance="a"}', values: 1x288 0x24}
+    alert_rule_test:
+      - {eval_time: 30m, alertname: TrivetNeverBackedUp, exp_alerts: []}
+      - {eval_time: 24h30m, alertname: TrivetNeverBackedUp, exp_alerts: []}
+      - eval_time: 25h10m
+        alertname: TrivetNeverBackedUp
+        exp_alerts:
+          - exp_labels: {severity: warning, job: never}
+            exp_annotations:
+              summary: trivet has never been backed up
+              description: Replicas do not protect against a mistaken deletion or the loss of all volumes. Schedule backups, or keep an archive.
+              runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetneverbackedup

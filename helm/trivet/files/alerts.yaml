@@ -41,6 +41,14 @@ groups:
           summary: trivet cannot lose another node
           description: Only a bare majority of the voters is responding. Bring a member back before any maintenance.
           runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetquorumatrisk
+      - alert: TrivetSharedMachine
+        expr: max by (namespace, job) (last_over_time(trivet_voters_sharing_machine[2m])) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} of trivet's voters share a machine"
+          description: If that machine fails, the cluster stops. "trivet doctor" names the nodes. Move one of them to another machine.
+          runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetsharedmachine
       - alert: TrivetReplicasDisputed
         expr: max by (namespace, job) (trivet_replica_disputed) == 1
         for: 1m
@@ -165,6 +173,14 @@ groups:
           summary: "{{ $labels.library }}'s queue {{ $labels.queue }} is at {{ $value | humanizePercentage }} of its limit"
           description: At the limit, its producers get the error QUEUEFULL. Stop a runaway producer, add workers, or raise the limit.
           runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetqueuenearlimit
+      - alert: TrivetNeverBackedUp
+        expr: max by (namespace, job) (max_over_time(trivet_never_backed_up[15m])) == 1
+        for: 25h
+        labels: {severity: warning}
+        annotations:
+          summary: trivet has never been backed up
+          description: Replicas do not protect against a mistaken deletion or the loss of all volumes. Schedule backups, or keep an archive.
+          runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetneverbackedup
       - alert: TrivetArchiveOld
         expr: min by (namespace, job) (trivet_archive_age_seconds) > 60
         for: 2m
@@ -180,6 +196,14 @@ groups:
           summary: trivet's archive has a gap
           description: Some recent moments cannot be restored. Read the log of trivet backup --follow.
           runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetarchivegap
+      - alert: TrivetProducersRefused
+        expr: max by (namespace, job, reason) (max_over_time(trivet_producers_refused[1m])) == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "trivet refuses new jobs ({{ $labels.reason }})"
+          description: Producers get errors, because the cluster or a queue is at a limit. "trivet status" says what to do.
+          runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetproducersrefused
       - alert: TrivetMemoryFull
         expr: max by (namespace, job) (trivet_data_bytes) / max by (namespace, job) (trivet_max_memory_bytes > 0) > 0.9
         for: 5m

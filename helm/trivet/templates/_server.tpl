@@ -3,6 +3,8 @@
 - name: POD_NAME
   valueFrom: {fieldRef: {fieldPath: metadata.name}}
 - {name: TRIVET_NAME, value: $(POD_NAME)}
+- name: TRIVET_MACHINE
+  valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
 - {name: TRIVET_DATA, value: /data}
 - {name: TRIVET_ADVERTISE, value: $(POD_NAME).{{ include "trivet.peersDomain" . }}}
 - {name: TRIVET_REDIS, value: ":6379"}
