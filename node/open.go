@@ -77,7 +77,8 @@ func (n *Node) openFront(l listeners) {
 		AwaitAcknowledged: func(ctx context.Context, anyNode bool) int64 { return n.replica.AwaitAcknowledged(ctx, anyNode) },
 		AwaitMoved:        func(ctx context.Context) { n.replica.Blocking().AwaitMoved(ctx) },
 		Expect:            func(bytes int) { n.replica.Expect(bytes) }, Spool: n.dir.Spool(),
-		Redirect: c.OnFollower == Redirect, Linearizable: c.Reads == Linearizable, SimpleDB: c.ClassicDialect == SimpleDB,
+		Redirect: c.OnFollower == Redirect, RedirectAware: c.OnFollower == Auto,
+		Linearizable: c.Reads == Linearizable, SimpleDB: c.ClassicDialect == SimpleDB,
 		Name: c.Name, FirstID: int64(n.dir.Identity().ID>>44) << 32, // JavaScript can represent it
 		Version: c.Version, RunID: server.NodeID(n.links.id), Log: c.Log, Registerer: n.metrics.registry,
 		RedisAddr: l.redis.Addr().String(), ClassicAddr: l.classic.Addr().String(), TLS: c.files.clients != nil,
