@@ -172,6 +172,7 @@ func (n *Node) openServices() {
 		cfg: &n.cfg, addresses: n.addresses, stopping: &n.stopping, dir: n.dir, disk: n.disk, links: n.links,
 		replica: n.replica, group: n.group, membership: n.membership, health: n.health, backups: n.backups, users: n.users,
 		auditor: n.auditor, passwords: n.passwords, keyring: n.keyring, external: n.external, holdsJobs: n.front.HoldsJobs,
+		fullQueues: fullQueues{state: stateReader{n.replica, n.front, n.catalog, &n.stopping}, log: n.cfg.Log},
 	}
 	n.audited.Replica, n.audited.membership = n.replica, n.membership
 	n.links.router.Handle(peer.CallAudit, n.auditor.Serve)
@@ -208,6 +209,7 @@ func (n *Node) start(l listeners) (err error) {
 	n.attendance.Start(n.tasks, n.links.id, n.group.Members, n.links.peers)
 	n.actions.start(n.tasks)
 	n.tasks.Every(time.Second, n.front.CheckTracking)
+	n.tasks.Every(time.Second, n.backups.learn)
 	if n.cfg.AdaptCores {
 		n.tasks.Go(func(ctx context.Context) { procs.Adapt(ctx, n.views.Busy) })
 	}
