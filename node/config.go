@@ -28,6 +28,7 @@ import (
 // they may be, and what each does in full.
 type Config struct {
 	Name             string        // of the node, unique in the cluster
+	Machine          string        // that the node runs on; nodes with the same one fail together
 	DataDir          string        // where all is stored
 	Redis            string        // host:port to listen on for Redis clients
 	Classic          string        // host:port to listen on for clients of the classic protocol

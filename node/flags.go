@@ -107,6 +107,7 @@ func (c *Config) nodeFlags() []Flag {
 	return slices.Concat(
 		group("Cluster",
 			newFlag(&c.Name, "name", "", "node name, unique within the cluster (default: the hostname)", checkName),
+			newFlag(&c.Machine, "machine", "", "name of the machine that the node runs on; trivet doctor and an alert report voters that share one (default: the kernel's boot ID on Linux, otherwise the hostname)"),
 			newFlag(&c.DataDir, "data", "data", "data directory"),
 			newListFlag(&c.Join, "join", "gossip addresses of other nodes; a DNS name stands for all the addresses it resolves to; without a port, that of --gossip is used (default: none)", checkAddress),
 			newFlag(&c.BootstrapExpect, "bootstrap-expect", 0, "form a new cluster once this many empty nodes have found each other; 0 only joins an existing cluster; a node never forms a cluster alone if --join names another node (default 0)", between(0, 9, "use 0 to 9")),
