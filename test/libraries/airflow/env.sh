@@ -2,6 +2,7 @@
 export AIRFLOW__CORE__EXECUTOR=CeleryExecutor
 export AIRFLOW__CELERY__BROKER_URL="redis://${NODES%%,*}/0"
 export AIRFLOW__CELERY__RESULT_BACKEND="db+postgresql://postgres@127.0.0.1:$PGPORT/postgres"
+export AIRFLOW__CELERY__EXTRA_CELERY_CONFIG='{"broker_connection_max_retries": null}'
 export AIRFLOW__CELERY_BROKER_TRANSPORT_OPTIONS__VISIBILITY_TIMEOUT=60
 
 export AIRFLOW_HOME="$PWD/airflow"

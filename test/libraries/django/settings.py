@@ -1,24 +1,12 @@
-"""The settings of a Django project, as in docs/recipes.md."""
+"""The settings of a Django project: those of docs/recipes.md, then those of a test."""
 
 import os
+import pathlib
 
-from redis.asyncio.retry import Retry as AsyncRetry
-from redis.backoff import ExponentialBackoff
-from redis.retry import Retry
+page = (pathlib.Path(__file__).parents[3] / 'docs' / 'recipes.md').read_text()
+recipe = page.split('## Django')[1].split('```python')[1].split('```')[0]
+exec(recipe.replace('trivet:6379', os.environ['NODES'].split(',')[0]))
 
-TRIVET = 'redis://%s/0' % os.environ['NODES'].split(',')[0]
-PATIENCE = ExponentialBackoff(cap=0.5, base=0.02), 25
-
-CACHES = {'default': {
-    'BACKEND': 'django.core.cache.backends.redis.RedisCache',
-    'LOCATION': TRIVET, 'OPTIONS': {'retry': Retry(*PATIENCE)}}}
-SESSION_ENGINE = 'django.contrib.sessions.backends.cache'
-CHANNEL_LAYERS = {'default': {
-    'BACKEND': 'channels_redis.pubsub.RedisPubSubChannelLayer',
-    'CONFIG': {'hosts': [{'address': TRIVET, 'retry': AsyncRetry(*PATIENCE)}]}}}
-
-CELERY_BROKER_URL = CELERY_RESULT_BACKEND = TRIVET
-CELERY_BROKER_CONNECTION_MAX_RETRIES = None
 # Longer than any job takes: what a worker had reserved when its connection died runs
 # again after it.
 CELERY_BROKER_TRANSPORT_OPTIONS = {'visibility_timeout': 60}

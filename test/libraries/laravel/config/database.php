@@ -8,6 +8,6 @@ return [
     'redis' => [
         'client' => getenv('REDIS_CLIENT'), // phpredis or predis
         'default' => $trivet,
-        'cache' => $trivet,
+        'cache' => ['database' => 1] + $trivet,
     ],
 ];
