@@ -65,8 +65,12 @@ func (c connection) sentinel() string {
 }
 
 // connections returns nothing if this user may not list them.
-func (s *Side) connections(ctx context.Context) (all []connection) {
-	for line := range strings.Lines(s.client.ClientList(ctx).Val()) {
+func (s *Side) connections(ctx context.Context) []connection {
+	return parseConnections(s.client.ClientList(ctx).Val())
+}
+
+func parseConnections(list string) (all []connection) {
+	for line := range strings.Lines(list) {
 		c := connection{}
 		for word := range strings.FieldsSeq(line) {
 			name, value, _ := strings.Cut(word, "=")
