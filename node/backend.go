@@ -66,6 +66,9 @@ func (n *Node) Status() server.Status { return n.status.local() }
 // Members implements server.Backend.
 func (n *Node) Members(ctx context.Context) []server.Member { return n.status.members(ctx) }
 
+// Report implements server.Backend.
+func (n *Node) Report(ctx context.Context) server.ClusterStatus { return n.status.report(ctx) }
+
 // Ask implements server.Backend.
 func (n *Node) Ask(ctx context.Context, question []byte) (answers [][]byte) {
 	return n.links.broadcast(ctx, n.group.Members(), question)

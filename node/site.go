@@ -91,7 +91,7 @@ func (s *site) ready() bool {
 // status answers /status. Until the node is open that is only its name.
 func (s *site) status(ctx context.Context) any {
 	if n := s.node.Load(); n != nil {
-		return server.ClusterStatus{Node: n.status.local(), Members: n.status.members(ctx)}
+		return n.status.report(ctx)
 	}
 	return server.ClusterStatus{Node: server.Status{Member: server.Member{Name: s.cfg.Name, Version: s.cfg.Version}}}
 }

@@ -100,6 +100,9 @@ type Cluster interface {
 	// Members asks all members to describe themselves.
 	Members(ctx context.Context) []Member
 
+	// Report describes this node and all members, and says what is wrong.
+	Report(ctx context.Context) ClusterStatus
+
 	// Ask sends a question to the servers of all other members (Server.Answer), and returns
 	// the answers that come before ctx ends, and nil for each member that gives none but may be running.
 	Ask(ctx context.Context, question []byte) [][]byte
