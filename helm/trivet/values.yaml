@@ -43,9 +43,9 @@ image:
 replicas: 3
 
 server:
-  # -- How a follower handles writes: `forward` lets any client use any pod; `redirect` answers MOVED, for Cluster clients
+  # -- How a follower handles writes: `forward` lets any client use any pod; `redirect` answers MOVED; `auto` answers MOVED only to Cluster clients
   onFollower: forward
-  # -- Read consistency: `linearizable` sees every acknowledged write, `local` those of the same pod. Defaults to linearizable with `forward`
+  # -- Read consistency: `linearizable` sees every acknowledged write, `local` those of the same pod. Defaults to `linearizable`
   reads: ""
   # -- Maximum client connections per node
   maxClients: 10000
