@@ -29,9 +29,6 @@ type fullQueues struct {
 // find does not wait for a long entry.
 func (f *fullQueues) find() []server.FullQueue {
 	r := f.state.replica
-	if r == nil {
-		return nil
-	}
 	if settings := r.Summary().Settings; settings == nil || fsm.QueueLimitsOf(settings) == nil {
 		return nil
 	}

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -65,7 +66,7 @@ func (r *reporter) self() peer.Status {
 		Member: server.Member{
 			Name: r.cfg.Name, ID: r.group.ID(), Role: p.Role, Voter: listed.Voter, Alive: true, Term: p.Term, Applied: r.replica.Applied(),
 			Peer: r.addresses.peer, Redis: r.addresses.redis, Classic: r.addresses.classic, HTTP: r.addresses.http,
-			Version: r.cfg.Version, Machine: thisMachine(), Level: r.replica.Level(), NewestLevel: r.membership.ClaimedLevel(),
+			Version: r.cfg.Version, Machine: cmp.Or(r.cfg.Machine, thisMachine()), Level: r.replica.Level(), NewestLevel: r.membership.ClaimedLevel(),
 			DiskFull: r.disk.Full(), JobsHeld: r.holdsJobs(), BusyMillis: r.replica.Busy().Milliseconds(), Usage: r.usage(),
 			Stranded: r.group.Stranded(r.replica.Applied()), Behind: !r.replica.Current() || lag > health.MaxLag && !r.health.CaughtUp(),
 			SnapshotTime: snapshotTime(r.dir.NewestSnapshot().ID), BackupTime: r.backups.last.Load(),

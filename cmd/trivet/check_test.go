@@ -72,6 +72,8 @@ func TestCheckWhenFull(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "OOM") || !strings.Contains(out, "FAILED") {
 		t.Errorf("%s%v", out, err)
 	}
+	reports(t, c, 1, "pinned data have reached their memory limit", "status")
+	leaderShows(t, c, `trivet_producers_refused{reason="pinned-memory"} 1`)
 }
 
 // keyOf returns the key of a check.

@@ -36,7 +36,9 @@ func (s *Service) members(ctx context.Context) []backend.Member {
 }
 
 func raftStatus(s *Session, _ [][]byte) resp.Value {
-	text, err := json.Marshal(backend.ClusterStatus{Node: s.Backend.Status(), Members: s.members(s.ctx)})
+	ctx, cancel := context.WithTimeout(s.ctx, membersTime)
+	defer cancel()
+	text, err := json.Marshal(s.Backend.Report(ctx))
 	if err != nil {
 		return reply.Done(err)
 	}
