@@ -37,6 +37,7 @@ const (
 	CallSecrets   = 'e' // fingerprints of the secrets that a node derives from its passwords
 	CallOffer     = 'o' // from the leader: the segments of its snapshot; answered with those that are missing
 	CallSegment   = 'g' // from the leader: a piece of one of them
+	CallLinkKey   = 'y' // brings or asks for the key that encrypts the password of the cluster's primary
 	CallTimeline  = 'l' // the terms in which the leader's committed entries were written
 )
 
