@@ -15,7 +15,7 @@ import (
 )
 
 // untagged are the commits that count as released, although they have no tag.
-var untagged = []string{"ebad5f3", "09001d7", "9b8aed42"}
+var untagged = []string{"ebad5f3", "09001d7", "9b8aed42", "f45931dc"}
 
 // A Release is the source of a version.
 type Release struct {
