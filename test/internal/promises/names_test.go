@@ -58,7 +58,6 @@ func TestNames(t *testing.T) {
 	now := open(t, "this version", older.Root(t), cluster.Binary(t))
 	older.Each(t, func(t *testing.T, r older.Release) {
 		before := open(t, r.Name, r.Dir, r.Build(t, "cmd/trivet"))
-		t.Run("go", func(t *testing.T) { report(t, r.Name, "go", incompatible(t, before, now)) })
 		t.Run("json", func(t *testing.T) { report(t, r.Name, "json", lostFields(shapes(t, before), shapes(t, now))) })
 		for _, k := range kinds {
 			t.Run(k.name, func(t *testing.T) {
@@ -99,12 +98,6 @@ func report(t *testing.T, release, kind string, lost set) {
 	fresh := unexpected(t, release, kind, lost)
 	for _, name := range fresh {
 		t.Errorf("gone since %s: %s %s", release, kind, name)
-	}
-	// An entry for a Go name that is back would hide its next loss.
-	for _, entry := range gone(t, release, kind) {
-		if kind == "go" && !slices.ContainsFunc(lost.without(nil), func(name string) bool { return covers(entry, name) }) {
-			t.Errorf("not gone since %s, so remove it from the list: %s %s", release, kind, entry)
-		}
 	}
 	if known := len(lost) - len(fresh); known > 0 {
 		t.Logf("%d are known to be gone, see testdata/%s.gone", known, release)

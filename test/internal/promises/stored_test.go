@@ -22,7 +22,7 @@ import (
 )
 
 // TestStored has the real program of each release store all samples. This version opens
-// the log, the snapshot with or without cold segments, or the backup, and gives the replies that the release gave.
+// the log, the snapshot with or without cold segments, the backup or the archive, and gives the replies that the release gave.
 func TestStored(t *testing.T) {
 	this := cluster.Binary(t)
 	older.Each(t, func(t *testing.T, r older.Release) {
@@ -39,7 +39,14 @@ func TestStored(t *testing.T) {
 				})
 			}
 		}
-		if knownLevel(t, old) >= fsm.LevelBacklog {
+		level := knownLevel(t, old)
+		if level >= fsm.LevelGuards {
+			t.Run("archive", func(t *testing.T) {
+				t.Parallel()
+				reopen(t, old, this, "archive", "article")
+			})
+		}
+		if level >= fsm.LevelBacklog {
 			t.Run("segments", func(t *testing.T) {
 				t.Parallel()
 				reopen(t, old, this, "segments", "article")
@@ -97,6 +104,14 @@ func reopen(t *testing.T, old, this, form, dialect string) {
 		// The largest string would take most of this node's memory for clients.
 		stored = append(slices.DeleteFunc(stored, func(s sample) bool { return wire(s.reads[0]) == wire(resp.Strs("GET", "large")) }), backlog())
 	}
+	if form == "segments" && status.Node.Level >= fsm.LevelGuards {
+		stored = slices.Insert(stored, len(stored)-1, compact()) // before the backlog, which displaces it
+	}
+	var archive string
+	finishArchive := func() {}
+	if form == "archive" { // its base is empty, so the samples are in its changes
+		archive, finishArchive = archived(t, old, n)
+	}
 	for _, s := range stored {
 		ask(t, n, s.dialect, s.writes)
 	}
@@ -112,13 +127,19 @@ func reopen(t *testing.T, old, this, form, dialect string) {
 		want = append(want, ask(t, n, s.dialect, s.reads))
 	}
 
-	if form == "backup" {
+	finishArchive()
+	switch form {
+	case "archive":
+		n.Kill()
+		n = startNode(t, this, flags...)
+		output(t, "", this, "restore", archive, "--at", "latest", "--addr", n.Redis)
+	case "backup":
 		file := filepath.Join(t.TempDir(), "all.backup")
 		output(t, "", old, "backup", "--addr", n.Redis, "--output", file)
 		n.Kill()
 		n = startNode(t, this, flags...)
 		output(t, "", this, "restore", file, "--addr", n.Redis)
-	} else {
+	default:
 		takeOver(t, n, this, saved)
 	}
 

@@ -20,7 +20,7 @@ type sample struct {
 }
 
 // sampledLevel is the newest level whose values are among the samples.
-const sampledLevel = fsm.LevelBacklog
+const sampledLevel = fsm.LevelGuards
 
 // far is a time that does not come while this test is in use, in Unix milliseconds.
 const far = "32000000000000"
@@ -84,6 +84,10 @@ var samples = []sample{
 		reads:  commands("QUEUE PEEK leased TAKEN", "LRANGE leased 0 -1", "PEXPIRETIME leased")},
 	{level: fsm.LevelBacklog, writes: commands("CONFIG SET stream-idmp-duration 500 notify-keyspace-events KocS"),
 		reads: commands("CONFIG GET stream-idmp-duration", "CONFIG GET notify-keyspace-events")},
+
+	{level: fsm.LevelGuards, writes: commands("CONFIG SET queue-limits limited=2/1mb maxmemory-policy volatile-ttl", "RPUSH limited a"),
+		reads: commands("CONFIG GET queue-limits", "CONFIG GET maxmemory-policy", "QUEUE LIMIT limited")},
+	{level: fsm.LevelGuards, writes: commands("CONFIG SET sentinel-name group"), reads: commands("CONFIG GET sentinel-name")},
 }
 
 // backlogBytes is the size of the values in backlog, and smallMemory a limit at which most of them are cold.
@@ -110,6 +114,20 @@ func backlog() (s sample) {
 			s.reads = append(s.reads, commands("LINDEX cold:list "+strconv.Itoa(i-i/10-1))...)
 		}
 	}
+	return s
+}
+
+// compact returns a sample with what level 5 stores in its own way on a small node: many short keys, some with
+// a deadline, which it packs into blocks, and a long string, whose pages are cold.
+func compact() (s sample) {
+	const rounds = 100
+	for i := range rounds {
+		prefix := "packed:" + strconv.Itoa(i) + ":"
+		s.writes = append(s.writes, commands("MSET"+many(prefix+"# #"), "SET "+prefix+"expiring x PXAT "+far)...)
+		s.reads = append(s.reads, commands("MGET"+many(prefix+"#"), "PEXPIRETIME "+prefix+"expiring")...)
+	}
+	s.writes = append(s.writes, commands("SET paged "+strings.Repeat("0123456789", 200_000), "SETRANGE paged 1000000 changed")...)
+	s.reads = append(s.reads, commands("GET paged")...)
 	return s
 }
 
