@@ -40,15 +40,17 @@ func Open(ctx context.Context, dir backupstore.Dir) (*Archive, error) {
 	}
 	a := &Archive{dir: dir}
 	var parts []file
+	corrected := correctionsIn(names)
 	for _, name := range names {
 		if f, ok := parseName(name); ok && f.base {
-			a.bases = append(a.bases, f)
+			a.bases = append(a.bases, corrected.apply(f))
 		} else if ok {
-			parts = append(parts, f)
+			parts = append(parts, corrected.apply(f))
 		} else if _, ok := parseName(backupstore.Abandoned(dir, name)); ok {
 			a.waste = append(a.waste, name)
 		}
 	}
+	a.waste = append(a.waste, corrected.unused(slices.Concat(a.bases, parts))...)
 	slices.SortFunc(parts, func(a, b file) int {
 		return cmp.Or(cmp.Compare(a.stream, b.stream), cmp.Compare(a.from, b.from), cmp.Compare(b.to, a.to), cmp.Compare(b.time, a.time))
 	})

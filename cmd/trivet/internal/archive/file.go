@@ -25,6 +25,7 @@ const (
 // A file is a base or a part, as its name describes it.
 type file struct {
 	time            int64 // Unix seconds
+	named           int64 // the time in its name, if a correction has changed it
 	cluster, stream string
 	from, to        int64 // offsets, which are equal for a base
 	keys, lasting   int64 // of a base's header
@@ -35,7 +36,7 @@ type file struct {
 var fileName = regexp.MustCompile(`^(\d{8}T\d{6}Z)-(\w+)-(\w{40})-(\d{1,18})-(\d{1,18})(-gap)?(-flush)?(-purge)?(?:-(\d{1,18}))?\.(base|changes)$`)
 
 func (f file) name() string {
-	name := fmt.Sprintf("%s-%s-%s-%d", time.Unix(f.time, 0).UTC().Format(timeLayout), f.cluster, f.stream, f.from)
+	name := fmt.Sprintf("%s-%s-%s-%d", time.Unix(cmp.Or(f.named, f.time), 0).UTC().Format(timeLayout), f.cluster, f.stream, f.from)
 	if f.lasting > 0 {
 		return fmt.Sprintf("%s-%d-%d.base", name, f.keys, f.lasting)
 	} else if f.base {

@@ -100,6 +100,10 @@ func (k *keeper) due(p progress) bool {
 func (k *keeper) takeBase(ctx context.Context, addr string) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	found, err := Open(ctx, k.Dir)
+	if err != nil {
+		return err
+	}
 	conn, err := k.Client.Dial(ctx, addr)
 	if err != nil {
 		return err
@@ -127,8 +131,11 @@ func (k *keeper) takeBase(ctx context.Context, addr string) error {
 	if err = cmp.Or(headerErr, err); err != nil {
 		return err
 	}
-	return k.store(ctx, io.MultiReader(&head, in),
-		file{base: true, time: now/1000 + 1, cluster: shortName(feed.Cluster), stream: feed.ID, from: feed.Offset, to: feed.Offset, keys: int64(h.Keys), lasting: h.Lasting})
+	base := file{base: true, time: now/1000 + 1, cluster: shortName(feed.Cluster), stream: feed.ID, from: feed.Offset, to: feed.Offset, keys: int64(h.Keys), lasting: h.Lasting}
+	if err := found.correct(ctx, base); err != nil {
+		return err
+	}
+	return k.store(ctx, io.MultiReader(&head, in), base)
 }
 
 func (k *keeper) store(ctx context.Context, in io.Reader, base file) error {
