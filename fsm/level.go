@@ -33,6 +33,7 @@ var (
 	FeatureWaitingPushes  = level.WaitingPushes
 	FeatureSentinelGroups = level.SentinelGroups
 	FeatureAwaitedMoves   = level.AwaitedMoves
+	FeatureIntroductions  = level.Introductions
 	FeatureTimeResets     = level.TimeResets
 )
 

@@ -12,7 +12,7 @@ type Request struct {
 	Command *Command
 	Args    [][]byte
 	DB      int
-	Now     int64    // milliseconds since 1970; hides what has expired by then
+	Now     int64    // the log's time, see State.LogTime; hides what has expired by then
 	Seed    uint64   // of the random numbers
 	User    string   // whose permissions apply to a script; "" for no limits
 	Lookups *Lookups // counts the keys that were looked for; may be nil
@@ -73,7 +73,7 @@ func (s *State) Read(r Request) resp.Value {
 		tx = new(Tx)
 	}
 	s.store.ReuseTx(tx, false)
-	tx.DB, tx.Now, tx.Seed, tx.Reads = r.DB, max(s.store.Now, r.Now), r.Seed, true
+	tx.DB, tx.Now, tx.Seed, tx.Reads = r.DB, s.readAt(r.Now), r.Seed, true
 	tx.Stop, tx.Lookups, tx.Notices, tx.Calls = r.Stop, r.Lookups, r.Notices, r.Calls
 	tx.MaxReply, tx.Concurrent, tx.Peers, tx.WorkLimit, tx.Progress = r.Light, r.Modest, r.Peers, r.WorkLimit, r.Progress
 	tx.Allocating, tx.Interrupter, tx.Yields = r.Allocating, r.Interrupter, r.Yields

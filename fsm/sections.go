@@ -26,6 +26,7 @@ type section struct {
 
 // Marks are part of the snapshot format and never change.
 const (
+	markSetback    = 198
 	markFeed       = 201
 	markLink       = 204
 	markShortage   = 207
@@ -94,6 +95,9 @@ var sections = [...]section{
 	{markLink, func(f *Frozen) bool { return f.fields.Link.Session > 0 },
 		func(e *value.Encoder, f *Frozen) { replication.EncodeLink(e, &f.fields.Link) },
 		func(d *value.Decoder, s *State) { replication.DecodeLink(d, &s.store.Link, s.store.Level) }},
+	// total(v) last(v) at(v)
+	{markSetback, func(f *Frozen) bool { return f.fields.Setback.Total > 0 },
+		func(e *value.Encoder, f *Frozen) { f.fields.Setback.Encode(e) }, func(d *value.Decoder, s *State) { s.store.Setback.Decode(d, s.store.Level) }},
 }
 
 // librarySection returns the section with the libraries that were loaded with the globals of Redis 8.8, or

@@ -14,6 +14,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/commands/transaction"
 	"github.com/trivetdb/trivet/fsm/internal/commands/zset"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
+	"github.com/trivetdb/trivet/fsm/internal/expiry"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/internal/link"
 	"github.com/trivetdb/trivet/fsm/internal/script"
@@ -22,7 +23,8 @@ import (
 // commands are in the order of package spec, whatever that of the families.
 var commands = exec.Register(
 	str.Commands, list.Commands, hash.Commands, set.Commands, zset.Commands, stream.Commands, geo.Commands, keys.Commands,
-	queue.Commands, simpledb.Commands, transaction.Commands, admin.Commands, script.Commands, link.Commands, entryCommands,
+	queue.Commands, simpledb.Commands, transaction.Commands, admin.Commands, script.Commands, link.Commands, expiry.Commands,
+	entryCommands,
 )
 
 // largeRun is carried out by Apply itself, and restoreEnd is prepared by it.

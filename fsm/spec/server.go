@@ -55,6 +55,8 @@ var serverRows = []Row{
 		Summary: "Discard the parts received so far."},
 	{Name: "TX|LEVEL", Arity: 2, Flags: Write | Internal | Alias, Memory: Builds, Role: Measured, Propagation: Indirect, Group: Server, Since: "7.2.0",
 		Summary: "Raise the cluster's level, from the next entry on."},
+	{Name: "TX|SETBACK", Arity: 3, Flags: Logged | Internal | Alias, Feature: level.TimeResets, Memory: Builds, Propagation: Indirect, Group: Server, Since: "8.8.0",
+		Summary: "Set the cluster's time back."},
 	{Name: "LARGE|BEGIN", Arity: 3, Flags: Write | Internal | Alias, Memory: Builds, Role: Measured, Propagation: Indirect, Group: Server, Since: "7.2.0",
 		Summary: "Start a numbered write of the given size, replacing the node's previous one, and report whether it fits."},
 	{Name: "LARGE|PART", Arity: 4, Flags: Write | Internal | Alias, Memory: Builds, Role: Measured, Propagation: Indirect, Group: Server, Since: "7.2.0",

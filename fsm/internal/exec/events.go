@@ -14,7 +14,8 @@ import (
 // The feed has marks for the moments that an archive can restore: each second, and each flush or purge.
 
 // Advance moves the time to that of an entry, and begins its effects.
-func (s *Store) Advance(now int64) {
+func (s *Store) Advance(logTime int64) {
+	now := s.Setback.ClusterTime(logTime)
 	ticks := now/1000 > s.Now/1000
 	s.Now = max(s.Now, now)
 	s.Recorder.Begin(&s.Feed, s.Now, settings.NodeMemoryOf(s.Settings))

@@ -36,7 +36,7 @@ type Store struct {
 // Replicated has the small fields of the state. Frozen views and savepoints copy it whole, so what a
 // field points to is immutable, or only ever appended to.
 type Replicated struct {
-	Now        int64  // the time of the entries, milliseconds; never goes back
+	Now        int64  // the cluster's time, milliseconds; goes back only with Setback
 	Level      uint64 // of the cluster
 	Raised     uint64 // the level after this entry, 0 for no change
 	Functions  cache.Libraries
@@ -50,6 +50,7 @@ type Replicated struct {
 	Allowance  limits.Allowance
 	Feed       replication.Feed
 	Link       replication.Link
+	Setback    Setback
 	Skipped    []uint64 // indexes of the entries that an operator had left out
 }
 

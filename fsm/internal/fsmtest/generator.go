@@ -161,6 +161,7 @@ var Tails = map[string][][]string{
 	"LARGE|PART":           {{"1", "0", "\x02\x08INCR"}, {"1", "6", "\x02n"}, {"2", "0", "\x02\x08INCR\x02n"}},
 	"LARGE|RUN":            {{"1", "0", ""}, {"2", "0", fsm.LargeAtomic}},
 	"FEED|KEEP":            {{""}},
+	"TX|SETBACK":           {{"7", "1"}, {"0", "0"}}, // neither moves the time, on which the other commands depend
 	"TX|LEVEL":             {{"0"}, {"1"}, {"x"}},
 	"TX|POP":               {{"1", "LPOP", "list:0"}, {"2", "RPOP", "list:1", "3"}, {"3", "BLPOP", "list:2", "list:0", "0"}, {"4", "ZPOPMAX", "sorted-set:0", "2"}, {"1", "BZMPOP", "0", "1", "sorted-set:1", "MIN"}},
 	"TX|DELIVEREDRUNS":     {{"1", "1"}, {"2", "4"}},

@@ -95,7 +95,8 @@ var (
 	AwaitedMoves   = since(5, nodes, "After a push, a client's next command waits for blocked clients that move the elements to other lists.")
 	ShortBatches   = since(5, writes, "XREADGROUP, XCLAIM, XAUTOCLAIM and QUEUE TAKE return fewer jobs instead of exceeding a limit.")
 
-	NewCommands = since(6, nodes, "Commands that are new since level 5 exist.")
-	TimeResets  = since(6, nodes, "The leader sets the cluster's time back if it is ahead of a majority's clocks.")
-	OwnUsers    = since(6, writes, "A restore or a link takes users only if it is asked to, and never turns off the configured password or protected mode.")
+	NewCommands   = since(6, nodes, "Commands that are new since level 5 exist.")
+	TimeResets    = since(6, nodes, "The leader sets the cluster's time back if it is ahead of a majority's clocks.")
+	Introductions = since(6, nodes, "The peer port refuses versions that neither say who they are nor encrypt.")
+	OwnUsers      = since(6, writes, "A restore or a link takes users only if it is asked to, and never turns off the configured password or protected mode.")
 )

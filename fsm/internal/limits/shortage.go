@@ -246,3 +246,6 @@ func (s *Shortage) Judge(g Gauges, a *Activity, worker bool, now int64) (why any
 
 // Taken records that a job was taken.
 func (s *Shortage) Taken(now int64) { s.takenAt = now }
+
+// Rewind notes that the time has gone back.
+func (s *Shortage) Rewind(now int64) { s.takenAt = min(s.takenAt, now) }

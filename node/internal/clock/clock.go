@@ -2,7 +2,8 @@
 // [Sync] keeps it in step with the clocks of the other voters.
 //
 // The invariant: no entry is stamped with an earlier time than a reader was told before it, under
-// this leader or any later one.
+// this leader or any later one. That holds for the log's time, which entries and readers get. The
+// cluster's time is behind it by the sum of the steps back that the log has recorded.
 package clock
 
 import (
@@ -26,26 +27,31 @@ const (
 	sampleLife = time.Minute
 	// While the cluster's time is ahead of the clocks it runs slower, by one part in slew.
 	slew = 10
+	// MaxAhead is how far ahead of the clocks the cluster's time may be without being set back. Running
+	// slower makes up for that much within a minute.
+	MaxAhead = 5 * time.Second
 )
 
-// An instant is a time in nanoseconds since 1970. The log and the protocols have milliseconds.
-type instant time.Duration
+// An instant is a time in microseconds since 1970. The log and the protocols have milliseconds.
+type instant int64
 
 // maxMilli keeps instants in range, whatever the log says.
-const maxMilli = 9_000_000_000_000
+const maxMilli = 4_000_000_000_000_000
 
-func milli(ms int64) instant { return instant(min(max(ms, 0), maxMilli)) * instant(time.Millisecond) }
+func milli(ms int64) instant { return instant(min(max(ms, 0), maxMilli)) * 1000 }
 
-func (t instant) milli() int64 { return int64(t) / int64(time.Millisecond) }
+func micro(d time.Duration) instant { return instant(d.Microseconds()) }
 
-// A Clock tells the cluster's time, with which the leader stamps entries and answers readers. It
-// is this machine's time, kept within MaxSkew of the clocks of a majority of the voters. It never
-// goes back, and is never behind a time that this node has heard another leader use. If that puts
-// it ahead of the clocks it runs a little slower than they do. It never stands still, so keys
-// still expire.
+func (t instant) milli() int64 { return int64(t) / 1000 }
+
+// A Clock tells the log's time, with which the leader stamps entries and answers readers. It is
+// this machine's time, kept within MaxSkew of the clocks of a majority of the voters, plus the
+// setback. It never goes back, and is never behind a time that this node has heard another leader
+// use. If that puts it ahead of the clocks it runs a little slower than they do. It never stands
+// still, so keys still expire.
 //
 // Other clocks are kept as offsets from this process's monotonic clock, which does not jump. All
-// times in its API are Unix milliseconds, and its methods may be called concurrently.
+// times in its API are milliseconds, and its methods may be called concurrently.
 type Clock struct {
 	wall func() time.Time // this machine's
 	base time.Time        // when the monotonic clock was 0
@@ -55,16 +61,18 @@ type Clock struct {
 	samples   map[string][]sample
 	own       time.Duration // offset of this machine's clock, at the last update
 	updated   bool
-	bounded   bool          // a majority has answered, so low, high and skew are known
-	low, high time.Duration // a majority of the offsets is low or more, and a majority high or less
-	skew      time.Duration // of this machine's clock from the median
-	last      instant       // the latest time that was stamped, told or heard of
-	at        time.Duration // when that was, by the monotonic clock
-	inFlight  int64         // the stamp of an entry that may not be committed yet; 0 for none
-	term      uint64        // in which this node may stamp entries
+	bounded   bool            // a majority has answered, so low, high and skew are known
+	low, high time.Duration   // a majority of the offsets is low or more, and a majority high or less
+	highs     []time.Duration // like high, of the last polls that a majority has answered
+	skew      time.Duration   // of this machine's clock from the median
+	last      instant         // the latest time that was stamped, told or heard of
+	at        time.Duration   // when that was, by the monotonic clock
+	inFlight  int64           // the stamp of an entry that may not be committed yet; 0 for none
+	term      uint64          // in which this node may stamp entries
 
-	leader atomic.Pointer[leaderTime]
-	shown  atomic.Int64 // the latest result of Local
+	setback atomic.Int64 // see SetBack
+	leader  atomic.Pointer[leaderTime]
+	shown   atomic.Int64 // the latest result of Local
 }
 
 // A sample is one reading of another clock.
@@ -85,9 +93,9 @@ func New(wall func() time.Time, log *slog.Logger) *Clock {
 func (c *Clock) elapsed() time.Duration { return time.Since(c.base) }
 
 // machine reads the clock of the machine, which may jump.
-func (c *Clock) machine() instant { return instant(c.wall().UnixNano()) }
+func (c *Clock) machine() instant { return instant(c.wall().UnixMicro()) }
 
-// time returns the cluster's time, which is no earlier than the state's. The caller holds mu.
+// time returns the log's time, which is no earlier than the state's. The caller holds mu.
 func (c *Clock) time(state int64) instant {
 	elapsed := c.elapsed()
 	c.raise(milli(state), elapsed)
@@ -100,7 +108,7 @@ func (c *Clock) floor(elapsed time.Duration) instant {
 		return 0
 	}
 	since := elapsed - c.at
-	return c.last + instant(since-since/slew)
+	return c.last + micro(since-since/slew)
 }
 
 // raise raises the floor to t. The caller holds mu.
@@ -110,18 +118,18 @@ func (c *Clock) raise(t instant, elapsed time.Duration) {
 	}
 }
 
-// clamped returns this machine's time, kept within MaxSkew. If the voters' clocks are too far
+// clamped returns the log's time by this machine's clock, kept within MaxSkew. If the voters' clocks are too far
 // apart for that, it is not ahead of a majority. The caller holds mu.
 func (c *Clock) clamped(elapsed time.Duration) instant {
 	t := c.machine()
 	if c.bounded {
-		t = max(t, instant(c.high+elapsed-MaxSkew))
-		t = min(t, instant(c.low+elapsed+MaxSkew))
+		t = max(t, micro(c.high+elapsed-MaxSkew))
+		t = min(t, micro(c.low+elapsed+MaxSkew))
 	}
-	return t
+	return t + milli(c.setback.Load())
 }
 
-// Now returns the cluster's time as this node would stamp it, given the time of its state.
+// Now returns the log's time as this node would stamp it, given the time of its state.
 func (c *Clock) Now(state int64) int64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -206,7 +214,7 @@ func (c *Clock) Follow(leader int64) { c.leader.Store(&leaderTime{milli(leader),
 func (c *Clock) Local() int64 {
 	var t int64
 	if l := c.leader.Load(); l != nil {
-		t = (l.now + instant(c.elapsed()-l.at)).milli()
+		t = (l.now + micro(c.elapsed()-l.at)).milli()
 	} else {
 		c.mu.Lock()
 		t = c.clamped(c.elapsed()).milli()
@@ -229,7 +237,7 @@ func (c *Clock) update(voters []string, offsets map[string]time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	elapsed := c.elapsed()
-	own := time.Duration(c.machine()) - elapsed
+	own := time.Duration(c.wall().UnixNano()) - elapsed
 	if jump := own - c.own; c.updated && jump.Abs() > MaxSkew {
 		c.log.Warn("this machine's clock has jumped; check its time synchronization (NTP)", "by", jump.Round(time.Millisecond))
 	}
@@ -247,6 +255,7 @@ func (c *Clock) update(voters []string, offsets map[string]time.Duration) {
 		all = append(all, slices.MinFunc(s, func(a, b sample) int { return cmp.Compare(a.offset, b.offset) }).offset)
 	}
 	majority := len(voters)/2 + 1
+	c.noteHigh(offsets, majority)
 	if len(all) < majority || len(voters) == 0 {
 		if c.bounded {
 			c.skew = own - (c.low+c.high)/2

@@ -37,7 +37,7 @@ type SyncConfig struct {
 	Group  Group
 	Call   peer.Client
 	Router *peer.Router
-	State  func() int64 // the time of the replicated state, in Unix milliseconds
+	State  func() int64 // the log's time in the replicated state
 }
 
 // A Sync keeps a Clock in step with those of the other voters. It asks them regularly, and once
@@ -124,7 +124,7 @@ func (s *Sync) answer(readTime int64) answer {
 	c := s.cfg.Clock
 	c.Observe(readTime)
 	term := s.cfg.Group.Term()
-	return answer{term, int64(c.machine()), c.latest()}
+	return answer{term, c.wall().UnixNano(), c.latest()}
 }
 
 // ask asks a voter for its term and its clock. ReadTime is 0 if there is none to tell.

@@ -90,7 +90,7 @@ func (m *machine) publish(live bool) {
 		m.events.Changed(touched)
 	}
 	if flows := m.state.TakeFlows(); len(flows) > 0 {
-		m.events.Flowed(m.state.Now(), flows)
+		m.events.Flowed(m.state.LogTime(), flows)
 	}
 	if calls := m.state.TakeCalls(); calls.Commands != nil {
 		m.events.Called(calls)

@@ -22,7 +22,10 @@ func (r *Replica) lead(ctx context.Context) {
 	r.machine.dispatcher.Open(term)
 	defer r.machine.dispatcher.Close(term)
 	r.log.Info("leading", "term", term)
-	tick.Every(ctx.Done(), expiryPeriod, func() { r.expire(ctx) })
+	tick.Every(ctx.Done(), expiryPeriod, func() {
+		r.expire(ctx)
+		r.setTimeBack(ctx)
+	})
 }
 
 // openTerm commits the first entry of the term. Only then does this node know all that was
@@ -43,7 +46,7 @@ func (r *Replica) openTerm(ctx context.Context) (term uint64, ok bool) {
 // most. What becomes due meanwhile is no backlog: it waits for the next tick, or a steady trickle of
 // deadlines would keep the disks busy.
 func (r *Replica) expire(ctx context.Context) {
-	for by := r.Now(); r.group.Leads() && r.dueBy(by); by = r.machine.time.Load() {
+	for by := r.Now(); r.group.Leads() && r.dueBy(by); by = r.cfg.Clock.ClusterTime(r.machine.time.Load()) {
 		ctx, cancel := context.WithTimeout(ctx, time.Second)
 		_, _, err := r.sequencer.submit(ctx, nil)
 		if cancel(); err != nil {

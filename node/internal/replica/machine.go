@@ -49,8 +49,9 @@ type machine struct {
 	// These can be read while an entry is applied, which may take long.
 	applied   watermark
 	level     atomic.Uint64
-	time      atomic.Int64 // the state's, in Unix milliseconds
-	bytes     atomic.Int64 // see fsm.State.Bytes
+	time      atomic.Int64                // see fsm.State.LogTime
+	bytes     atomic.Int64                // see fsm.State.Bytes
+	setback   atomic.Pointer[fsm.Setback] // nil for none
 	skipped   atomic.Pointer[[]uint64]
 	entries   atomic.Uint64
 	saved     atomic.Uint64 // how many of the state's changes the newest snapshot holds
@@ -121,7 +122,7 @@ func newMachine(cfg machineConfig) *machine {
 	if m.observer == nil {
 		m.observer = noObserver{}
 	}
-	m.dispatcher = waiting.NewDispatcher(waiting.DispatcherConfig{Self: cfg.self.ID, State: m, Now: m.clusterTime, Send: cfg.wake})
+	m.dispatcher = waiting.NewDispatcher(waiting.DispatcherConfig{Self: cfg.self.ID, State: m, Now: m.stampTime, Send: cfg.wake})
 	m.claimers = waiting.NewClaimers(m.view, func() int64 { return m.clock.Local() })
 	m.streams = waiting.NewStreamWaiters(m.view, func() int64 { return m.clock.Local() })
 	return m
@@ -135,8 +136,8 @@ func (m *machine) observe(s *fsm.State) {
 	s.LimitEffects(m.governor.hasRoom)
 }
 
-// clusterTime returns the cluster's time, as this node would stamp it.
-func (m *machine) clusterTime() int64 { return m.clock.Now(m.time.Load()) }
+// stampTime returns the log's time, as this node would stamp it.
+func (m *machine) stampTime() int64 { return m.clock.Now(m.time.Load()) }
 
 // Level implements consensus.StateMachine.
 func (m *machine) Level() uint64 { return m.level.Load() }
@@ -356,7 +357,8 @@ func (m *machine) persistLevel(s *fsm.State) error {
 // copyFacts copies what can be read without the lock. The caller holds mu.
 func (m *machine) copyFacts() {
 	m.level.Store(m.state.Level())
-	m.time.Store(m.state.Now())
+	m.time.Store(m.state.LogTime())
+	m.publishSetback()
 	summary := summarize(m.state)
 	m.bytes.Store(summary.Bytes)
 	m.summaryMu.Lock()

@@ -44,7 +44,7 @@ func (p *readPoints) get(ctx context.Context, calls *task.Calls) (readPoint, err
 			at, err = p.ask(calls.Begin(ctx, reign, time.Minute), string(to.Addr))
 			calls.End()
 		} else if at, err = p.issue(ctx, consensus.Requester{}); err == nil {
-			p.machine.clock.Follow(p.machine.clusterTime())
+			p.machine.clock.Follow(p.machine.stampTime())
 		}
 		if err == nil {
 			return at, nil

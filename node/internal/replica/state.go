@@ -32,7 +32,10 @@ func (r *Replica) Restoring() bool { return r.machine.restoring.Load() }
 func (r *Replica) Refused() bool { return r.sequencer.refused.Load() }
 
 // Now returns the cluster's time as this node would stamp it, in Unix milliseconds.
-func (r *Replica) Now() int64 { return r.machine.clusterTime() }
+func (r *Replica) Now() int64 { return r.cfg.Clock.ClusterTime(r.LogTime()) }
+
+// LogTime is Now as entries and reads carry it; see fsm.State.LogTime.
+func (r *Replica) LogTime() int64 { return r.machine.stampTime() }
 
 // Counters count what a Replica has done since Open.
 type Counters struct {
