@@ -100,6 +100,12 @@ func raftUnfollow(s *Session, args [][]byte) resp.Value {
 		return s.changeLink("LINK|END", "")
 	case len(args) == 3 && resp.Is(args[2], "FORCE"):
 		return s.changeLink("LINK|END", fsm.EndByForce)
+	case len(args) == 3 && resp.Is(args[2], "DRYRUN") && s.Probe != nil:
+		fields, err := s.Probe(s.ctx, fsm.Link{})
+		if err != nil {
+			return reply.Done(err)
+		}
+		return resp.Str(fields)
 	}
 	return reply.Syntax
 }
