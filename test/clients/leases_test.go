@@ -20,7 +20,7 @@ func TestLeases(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	nodes := forwarding.With(t)
+	nodes := defaults.With(t)
 	nodes.Leveled()
 	at := nodes.Others(nodes.Settled())[0]
 	for _, c := range []struct {

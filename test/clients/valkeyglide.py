@@ -3,7 +3,9 @@ import asyncio
 import sys
 
 from glide import GlideClient, GlideClientConfiguration, GlideClusterClient, GlideClusterClientConfiguration, NodeAddress
-from glide import ProtocolVersion, Script
+from glide import Logger, LogLevel, ProtocolVersion, Script
+
+Logger.set_logger_config(LogLevel.ERROR)  # the Cluster client warns when it has to load a script
 
 
 async def main(mode, protocol, addr):
