@@ -19,7 +19,7 @@ import (
 func backupCommand() *cobra.Command {
 	c := &admin.Client{}
 	var archiving archiveFlags
-	output, keep, format, reader := "", 0, "", ""
+	output, keep, format, reader, force := "", 0, "", "", false
 	cmd := &cobra.Command{
 		Use: "backup", Short: "Take a point-in-time backup of a running cluster",
 		Long: `Take a consistent point-in-time backup while the cluster keeps serving clients.
@@ -27,8 +27,9 @@ If --output is a directory or ends with /, the backup gets a timestamped name
 there, such as trivet-20261122T204100Z.backup. A file appears under its final
 name only when it is complete. It replaces an older backup, but no other file.
 
-With --format rdb it writes a file that Redis or Valkey opens, and lists what
-that cannot hold. "trivet import" reads such a file, "trivet restore" does not.
+With --format rdb it writes a file that Redis or Valkey opens. If that cannot
+hold all data, such as delayed jobs, it lists them and fails, unless you add
+--force. "trivet import" reads such a file, "trivet restore" does not.
 
 With --follow it runs until it is stopped, and keeps an archive in the directory
 --output, from which any second can be restored.`,
@@ -40,6 +41,9 @@ With --follow it runs until it is stopped, and keeps an archive in the directory
 			return noArgs(cmd, args)
 		},
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if cmd.Flags().Changed("force") && !strings.EqualFold(format, "rdb") {
+				return usage.Errorf("--force requires --format rdb")
+			}
 			if done, err := archiving.run(cmd, c, output); done {
 				return err
 			}
@@ -56,7 +60,7 @@ With --follow it runs until it is stopped, and keeps an archive in the directory
 			case format != "trivet" && cmd.Flags().Changed("format"): // TRIVET_FORMAT is for the commands that list something
 				return usage.Errorf("format %q: use trivet or rdb", format)
 			}
-			info, err := saveBackup(cmd.Context(), c, request, to)
+			info, err := saveBackup(cmd.Context(), c, request, to, force)
 			if err != nil {
 				return err
 			}
@@ -81,6 +85,7 @@ With --follow it runs until it is stopped, and keeps an archive in the directory
 	cmd.Flags().StringVar(&output, "output", "./", "where to write the backup: a file, a directory/, - for standard output, s3://bucket/key or s3://bucket/prefix/")
 	cmd.Flags().StringVar(&format, "format", "trivet", "file format: trivet or rdb")
 	cmd.Flags().StringVar(&reader, "for", "redis-7.2", "oldest server that must open an RDB file: redis-7.2, redis-7.4, redis-8.8 or valkey-9")
+	cmd.Flags().BoolVar(&force, "force", false, "write an RDB file although it lacks what Redis cannot hold (default false)")
 	cmd.Flags().IntVar(&keep, "keep", 0, "number of backups to keep; older ones are deleted after a successful backup, except the last that has data; requires an --output that is a directory or ends with /; 0 keeps all (default 0)")
 	return cmd
 }
@@ -99,8 +104,8 @@ func warnOfSmallDisk(s server.ClusterStatus, bytes int64, to io.Writer) {
 	}
 }
 
-// saveBackup connects before it creates anything at the destination.
-func saveBackup(ctx context.Context, c *admin.Client, format []string, to backupstore.Destination) (info admin.BackupInfo, err error) {
+// saveBackup connects before it creates anything at the destination. It keeps an incomplete file only if forced.
+func saveBackup(ctx context.Context, c *admin.Client, format []string, to backupstore.Destination, force bool) (info admin.BackupInfo, err error) {
 	download, err := c.Backup(ctx, format...)
 	if err != nil {
 		return info, err
@@ -112,6 +117,9 @@ func saveBackup(ctx context.Context, c *admin.Client, format []string, to backup
 	}
 	err = to.Save(ctx, estimate, func(w io.Writer) (err error) {
 		info, err = download.CopyTo(w)
+		if err == nil && info.Lost != "" && !force {
+			return fmt.Errorf("an RDB file cannot hold all data. It would lack %s\nTake a backup in trivet's format, or add --force to leave that out", display.Escape(info.Lost))
+		}
 		return err
 	})
 	return info, err

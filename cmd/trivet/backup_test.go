@@ -223,3 +223,30 @@ func TestBackupWarnsOfSmallDisk(t *testing.T) {
 		}
 	}
 }
+
+func TestIncompleteRDBFileNeedsForce(t *testing.T) {
+	t.Parallel()
+	c := cluster.Start(t, 1)
+	c.Leveled()
+	n, path := c.Nodes[0], filepath.Join(t.TempDir(), "dump.rdb")
+	args := []string{"backup", "--format", "rdb", "--addr", n.Redis, "--output"}
+	mustCall(t, append(args, path)...)
+	complete, _ := os.ReadFile(path)
+	client := n.Client()
+	defer client.Close()
+	client.Set(t.Context(), "key", "value", 0)
+	if err := client.Do(t.Context(), "QUEUE", "ADD", "later", "job", "DELAY", 3600_000).Err(); err != nil {
+		t.Fatal(err)
+	}
+	for _, output := range []string{path, "-"} {
+		if _, errs, status := cluster.Run(t, append(args, output)...); status != 1 || !strings.Contains(errs, "jobs: 1") || !strings.Contains(errs, "--force") {
+			t.Errorf("--output %s: status %d, %s", output, status, errs)
+		}
+	}
+	if now, _ := os.ReadFile(path); !bytes.Equal(now, complete) {
+		t.Error("the older file was replaced")
+	}
+	if _, errs, status := cluster.Run(t, append(args, path, "--force")...); status != 0 || !strings.Contains(errs, "jobs: 1") {
+		t.Errorf("--force: status %d, %s", status, errs)
+	}
+}
