@@ -130,21 +130,24 @@ the cluster, and becomes the primary.
 
 The two sides are never writable at once. Redis's users come along, and a Redis
 that Sentinels watch needs --sentinel. If a step fails, or you interrupt the
-command, it says which side is writable. See docs/import.md.`,
+command, it says which side is writable. The exit status is also 1 if it has
+disconnected a client in the middle of a write. See docs/import.md.`,
 		Example: `  trivet cutover redis://redis:6379 --reverse trivet:6379 --switch ./repoint
   trivet cutover redis://redis:6379 --sentinel redis://sentinel:26379 --dry-run
   trivet cutover redis://redis:6379 --back`,
 	}
 	cmd.Flags().StringVar(&c.Reverse, "reverse", "", "host:port at which the old primary follows the new one afterwards (default: none; with --back, the URL's)")
 	cmd.Flags().BoolVar(&c.Back, "back", false, "move the writes from the cluster to the other server (default false)")
-	cmd.Flags().StringVar(&c.Switch.Command, "switch", "", "shell command that sends new connections to the new primary; it runs before clients are disconnected (default: none)")
+	cmd.Flags().StringVar(&c.Switch.Command, "switch", "", "shell command that sends new connections to the new primary; it runs before clients are disconnected, and must not wait for a write (default: none)")
 	cmd.Flags().DurationVar(&c.Switch.Timeout, "switch-timeout", 30*time.Second, "how long the --switch command may take")
 	cmd.Flags().BoolVar(&c.Finish, "finish", false, "complete a cutover that was killed after it had made the new primary writable (default false)")
 	cmd.Flags().DurationVar(&c.Timeout, "timeout", 5*time.Second, "how long to wait for the replica, and for jobs on their way to workers, before giving up")
 	cmd.Flags().BoolVar(&c.Abort, "abort", false, "undo a cutover that was killed before it had made the new primary writable (default false)")
 	cmd.Flags().StringVar(&sentinel, "sentinel", "", "URL of a Sentinel that watches the Redis; all its Sentinels forget the group, or with --back watch it again (default: none)")
 	cmd.Flags().BoolVar(&c.SkipUsers, "skip-users", false, "copy no users, and go on although clients could not log in at the new primary as they do now (default false)")
-	cmd.Flags().BoolVar(&c.Force, "force", false, "go on although leased or delayed jobs stay behind, workers may lose jobs, the old primary loses late writes, or the --reverse address seems wrong (default false)")
+	cmd.Flags().BoolVar(&c.ClientsRetry, "clients-retry", false, "all clients send a write again after losing their connection, so the cutover may disconnect them in the middle of one (default false)")
+	cmd.Flags().BoolVar(&c.VolatileFence, "volatile-fence", false, "go on although Redis cannot save its settings with CONFIG REWRITE, so that a restart undoes the cutover there (default false)")
+	cmd.Flags().BoolVar(&c.Force, "force", false, "go on although what Redis cannot hold stays behind, clients may lose jobs or writes, the old primary loses late writes, or the --reverse address seems wrong (default false)")
 	options := addDryRunFlag(cmd)
 	cmd.PreRunE = func(*cobra.Command, []string) (err error) {
 		switch host, port, _ := net.SplitHostPort(c.Reverse); {
@@ -193,14 +196,16 @@ func promoteCommand() *cobra.Command {
 		Long: `Stop following the primary and accept writes. It prints how far behind the
 cluster was: what the primary acknowledged after that time may be lost.
 
-This does not stop the primary. If that still runs, use "trivet cutover", which
-loses nothing. See docs/standby.md.`,
+This does not stop the primary, so it refuses while the primary answers. Then
+use "trivet cutover". See docs/standby.md.`,
 	}
 	options := addDryRunFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return changeCluster(cmd, c, options(), func(_ context.Context, cluster *move.Side) (*change.Plan, error) { return move.Promote(cluster, force) })
+		return changeCluster(cmd, c, options(), func(ctx context.Context, cluster *move.Side) (*change.Plan, error) {
+			return move.Promote(ctx, cluster, force)
+		})
 	}
 	addConnectionFlags(cmd, c)
-	cmd.Flags().BoolVar(&force, "force", false, "promote even during a full sync from a Redis, and keep the incomplete data (default false)")
+	cmd.Flags().BoolVar(&force, "force", false, "promote even while the primary answers, as in a drill, or with the incomplete data of a full sync from a Redis (default false)")
 	return cmd
 }

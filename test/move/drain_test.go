@@ -50,6 +50,7 @@ func TestCutoverLetsAWorkerRecordItsJob(t *testing.T) {
 		if from == ours {
 			args, to = []string{"cutover", url, "--back"}, theirs
 		}
+		args = append(args, "--clients-retry")
 		worker := &celeryWorker{t: t, at: from}
 		for _, busy := range []bool{true, false} {
 			before := worker.taken
@@ -61,7 +62,7 @@ func TestCutoverLetsAWorkerRecordItsJob(t *testing.T) {
 			o, _ := wire.run(t, addr, args, "", 0)
 			writable := to
 			if busy {
-				o.want(t, 1, "Celery workers", "undone")
+				o.want(t, 1, "workers take jobs faster", "undone")
 				writable = from
 			} else {
 				o.want(t, 0)
@@ -102,16 +103,17 @@ func TestForcedCutoverNamesItsRisks(t *testing.T) {
 	}
 	args := []string{"cutover", "redis://" + wire.front(theirs.addr), "--back", "--force", "--timeout", "3s"}
 	o, _ := wire.run(t, wire.front(ours.addr), args, "", 0)
-	o.want(t, 0, "Jobs may be lost", "Celery workers", "not reached their workers")
+	o.want(t, 0, "Jobs may be lost", "workers take jobs faster", "not reached their workers")
 }
 
 func TestCutoverWaitsForJobsInTransit(t *testing.T) {
 	t.Parallel()
 	ours, theirs, _ := following(t, reference.Setup{})
 	worker := stalledWorker(t, ours, theirs)
-	trivet(t, ours.server, "cutover", theirs.url(), "--back", "--timeout", "2s").want(t, 1, "1 pop whose", "undone")
+	trivet(t, ours.server, "cutover", theirs.url(), "--back", "--clients-retry", "--timeout", "2s").want(t, 1, "1 pop whose", "undone")
 
 	worker.Close()
+	reference.Until(t, "the worker has left", func(context.Context) bool { return !strings.Contains(ours.do("CLIENT", "LIST"), "cmd=brpop") })
 	trivet(t, ours.server, "cutover", theirs.url(), "--back").want(t, 0)
 	if jobs := theirs.do("LLEN", "large"); jobs != "1" {
 		t.Errorf("Redis has %s jobs", jobs)

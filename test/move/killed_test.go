@@ -31,6 +31,8 @@ var (
 	changes = regexp.MustCompile(`(?i)\r\n(pause|unpause|kill|replicaof|follow|unfollow|setuser|deluser|rewrite|remove|monitor|restore|set)\r\n`)
 	// looks matches those of them that only try a right, or ask.
 	looks = regexp.MustCompile(`\r\n(never|none|no name|DRYRUN)\r\n`)
+	// starts matches the start of each command in a pipeline.
+	starts = regexp.MustCompile(`(?m)^\*\d+\r\n`)
 )
 
 // A tripwire stands before all servers, and counts the changes that one run of the command line asks for.
@@ -93,7 +95,7 @@ func (w *tripwire) pass(client net.Conn, addr string) {
 			fault = w.count(buf[:n])
 		}
 		if fault == refuse {
-			_, _ = client.Write([]byte("-ERR the test refuses this\r\n"))
+			_, _ = client.Write(bytes.Repeat([]byte("-ERR the test refuses this\r\n"), len(starts.FindAll(buf[:n], -1))))
 			continue
 		}
 		if fault == kill {
@@ -241,7 +243,7 @@ func (k killing) attempt(t *testing.T, fault string, at int) []string {
 	defer s.drop(ours, theirs)
 	args := s.words(k.command, ours, theirs)
 	if args[0] == "cutover" {
-		return k.cutover(t, wire, ours, theirs, args, fault, at)
+		return k.cutover(t, wire, ours, theirs, append(args, "--clients-retry"), fault, at) // the witness notes only what was acknowledged
 	}
 	ourData, theirData := ours.data(), theirs.data()
 	o, steps := wire.run(t, ours.addr, args, fault, at)

@@ -93,7 +93,7 @@ func TestCutoverLooksFirst(t *testing.T) {
 	} {
 		refused(t, both, c[0], append([]string{"cutover", theirs.url()}, c[1:]...)...)
 	}
-	for _, command := range []string{"client|pause", "client|unpause", "client|kill", "config|set", "replicaof", "del"} {
+	for _, command := range []string{"client|pause", "client|unpause", "client|kill", "client|list", "config|set", "config|rewrite", "replicaof", "del"} {
 		theirs.must(t, "ACL", "SETUSER", "mover", "reset", "on", ">word", "~*", "+@all", "-"+command)
 		refused(t, both, strings.ToUpper(strings.ReplaceAll(command, "|", " ")), "cutover", "redis://mover:word@"+theirs.addr, "--reverse", ours.addr)
 	}
@@ -103,8 +103,8 @@ func TestCutoverLooksFirst(t *testing.T) {
 
 	// An operator who insists on another server's address loses nothing, and is told the truth.
 	data := theirs.data()
-	o := trivet(t, ours.server, "cutover", theirs.url(), "--reverse", other.addr, "--force", "--timeout", "2s", "--switch", "false")
-	o.want(t, 1, "--switch command has failed", "is not up", "Only "+ours.name()+" is writable", "--finish", "--back")
+	o := trivet(t, ours.server, "cutover", theirs.url(), "--reverse", other.addr, "--force", "--timeout", "2s")
+	o.want(t, 1, "is not up", "Only "+ours.name()+" is writable", "--finish", "--back")
 	if !subset(data, theirs.data()) || strings.Contains(o.text, "follows "+other.addr) {
 		t.Fatalf("Redis has %q after %v", theirs.data(), o)
 	}
@@ -288,7 +288,7 @@ func TestImportOfOneDatabaseAndOfADamagedFile(t *testing.T) {
 func TestFinishKeepsWritesAfterAPromotion(t *testing.T) {
 	t.Parallel()
 	ours, theirs, both := following(t, reference.Setup{})
-	trivet(t, ours.server, "promote").want(t, 0)
+	trivet(t, ours.server, "promote", "--force").want(t, 0)
 	theirs.must(t, "RPUSH", "late", "job")
 	theirs.must(t, "CONFIG", "SET", "min-replicas-to-write", 1000000)
 	reference.Until(t, "the cluster has left", func(context.Context) bool { return theirs.info("connected_slaves") == "0" })

@@ -55,7 +55,8 @@ var commands = []string{
 	"verify URL", "import URL", "import URL --replace", "import URL --follow", "import URL --follow --replace",
 	"cutover URL", "cutover URL --reverse OURS", "cutover URL --reverse THEIRS", "cutover URL --reverse OURS --sentinel SENTINEL",
 	"cutover URL --back", "cutover URL --back --sentinel SENTINEL", "cutover URL --finish --reverse OURS", "cutover URL --abort",
-	"promote", "restore BACKUP", "restore BACKUP --force",
+	"cutover URL --reverse OURS --switch true",
+	"promote", "promote --force", "restore BACKUP", "restore BACKUP --force",
 }
 
 // works reports whether a command must succeed. All others must be refused.
@@ -76,7 +77,7 @@ func (p pairing) works(command string) bool {
 		return cluster && source && p.theirs != shard && p.relation != leads
 	case "cutover URL":
 		return p.relation == follows && p.theirs == primary
-	case "cutover URL --reverse OURS":
+	case "cutover URL --reverse OURS", "cutover URL --reverse OURS --switch true":
 		return p.relation == follows && (p.theirs == primary || p.theirs == fullTrivet)
 	case "cutover URL --reverse OURS --sentinel SENTINEL":
 		return p.relation == follows && p.theirs == group
@@ -87,6 +88,8 @@ func (p pairing) works(command string) bool {
 	case "cutover URL --abort":
 		return p.relation == follows && slices.Contains([]string{fullTrivet, primary, group}, p.theirs)
 	case "promote":
+		return writable
+	case "promote --force":
 		return cluster
 	case "restore BACKUP":
 		return writable && p.ours == emptyTrivet && p.relation != leads
@@ -202,7 +205,7 @@ func (s *stage) try(t *testing.T, p pairing, command string) {
 			t.Errorf("%s after %v", why, o)
 		}
 	}
-	mayErase := strings.Contains(command, "--follow --replace") || strings.Contains(command, "--force")
+	mayErase := strings.Contains(command, "--follow --replace") || command == "restore BACKUP --force"
 	if !mayErase && !subset(ourData, ours.data()) || !(mayErase && p.relation != "") && !subset(theirData, theirs.data()) {
 		t.Errorf("data are gone after %v", o)
 	}

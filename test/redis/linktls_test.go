@@ -30,7 +30,8 @@ func TestFollowsOverTLS(t *testing.T) {
 	awaitCopy(c, theirs, ours)
 
 	url, files := "rediss://"+addr, []string{"--other-cacert", here + "/ca.crt", "--other-cert", here + "/tls.crt", "--other-key", here + "/tls.key"}
-	trivet(t, 0, ours.addr(), "promote")
+	wantText(t, trivet(t, 1, ours.addr(), "promote"), "it answers")
+	trivet(t, 0, ours.addr(), "promote", "--force")
 	wantText(t, trivet(t, 1, ours.addr(), "import", "--replace", url), "--other-cacert")
 	wantText(t, trivet(t, 0, ours.addr(), append([]string{"import", "--replace", url}, files...)...), "1 key written")
 }

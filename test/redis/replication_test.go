@@ -294,7 +294,7 @@ func TestRDBFiles(t *testing.T) {
 			wantText(t, trivet(t, 0, ours.addr(), "verify", "redis://"+theirs.addr()), " 0 different")
 		}
 		dir := t.TempDir()
-		wantText(t, trivet(t, 0, ours.addr(), "backup", "--format", "rdb", "--for", format, "--output", dir+"/dump.rdb"), "delayed or scheduled jobs: 1")
+		wantText(t, trivet(t, 0, ours.addr(), "backup", "--format", "rdb", "--force", "--for", format, "--output", dir+"/dump.rdb"), "delayed or scheduled jobs: 1")
 		opens(dir)
 		if version == "Redis 7.2" { // newer ones would find that fields no longer expire
 			dir = t.TempDir()
@@ -348,7 +348,8 @@ func TestKilledCutoverIsFinished(t *testing.T) {
 	wantText(t, trivet(t, 1, ours.addr(), "cutover", url, "--finish"), "is writable too")
 	trivet(t, 0, ours.addr(), "import", "--follow", url)
 	wantText(t, trivet(t, 1, ours.addr(), "cutover", url, "--finish"), "leave out --finish")
-	trivet(t, -1, ours.addr(), "cutover", url, "--switch", "kill -9 $PPID")
+	theirs.must("CLIENT", "PAUSE", "600000", "WRITE") // as a cutover does that is killed after the promotion
+	ours.must("REPLICAOF", "NO", "ONE")
 	ours.must("SET", "k", "v")
 	wantText(t, trivet(t, 1, ours.addr(), "cutover", url), "add --finish")
 	unrelated := startRedis(t, "min-replicas-to-write 1")
@@ -362,8 +363,8 @@ func TestSlowSwitchDoesNotLeaveRedisPaused(t *testing.T) {
 	ours, theirs := newestLevel(t, c), startRedis(t, noDelay)
 	url := "redis://" + theirs.addr()
 	trivet(t, 0, ours.addr(), "import", "--follow", url)
-	wantText(t, trivet(t, 1, ours.addr(), "cutover", url, "--switch", "exec sleep 60", "--switch-timeout", "50ms"), "stopped after 50ms\nOnly trivet")
-	wantText(t, dial(t, theirs.addr()).do("SET", "k", "v").Str, "NOREPLICAS")
+	wantText(t, trivet(t, 1, ours.addr(), "cutover", url, "--switch", "exec sleep 60", "--switch-timeout", "50ms"), "undone: only Redis")
+	theirs.must("SET", "k", "v")
 }
 
 func TestOpenTransactionFailsOnceTheClusterFollows(t *testing.T) {
@@ -385,7 +386,7 @@ func TestVerifyWhileWritesGoOn(t *testing.T) {
 	wantText(t, trivet(t, 0, ours.addr(), "verify", url, "--pause", "30s"), " 0 different, 0 not compared")
 	stop()
 	awaitCopy(c, theirs, ours)
-	trivet(t, 0, ours.addr(), "promote")
+	trivet(t, 0, ours.addr(), "promote", "--force")
 	for _, change := range []string{"LSET list 4321 x", "HSET hash 9 x", "SREM set 1" + strings.Repeat("x", 100), "ZINCRBY zset 1 new", "XACK stream g 1100-1", "EXPIRE long 999"} {
 		ours.must(strings.Fields(change)...)
 	}

@@ -22,10 +22,16 @@ var probeLimits = func() resp.Limits {
 
 // Probe reaches a server as a link would, and changes nothing on either side. It returns fields in the form of
 // INFO: the server's own, as far as the link's user may see them, and replication_refused if it would not serve
-// this cluster.
+// this cluster. A link without an address stands for the cluster's own.
 func (f *Follower) Probe(ctx context.Context, l fsm.Link) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*greetTime)
 	defer cancel()
+	if l.Addr == "" {
+		l = f.cfg.Replica.Link()
+	}
+	if l.Addr == "" {
+		return "", errors.New("the cluster follows no primary")
+	}
 	credentials, err := f.cfg.Credentials(l)
 	if err != nil {
 		return "", err

@@ -30,6 +30,8 @@ type Cutover struct {
 	Finish, Abort bool
 	SkipUsers     bool // go on although clients could not log in at the new primary
 	Force         bool // go on although jobs stay behind or are lost, or Reverse seems wrong
+	ClientsRetry  bool // a write whose connection is closed is sent again, and so is no loss
+	VolatileFence bool // go on although a Redis cannot save its settings
 
 	from, to *Side
 	plan     plan
@@ -45,9 +47,9 @@ func (c *Cutover) Look(ctx context.Context) (*change.Plan, error) {
 		c.from, c.to, c.Reverse = c.Cluster, c.Other, cmp.Or(c.Reverse, c.Other.addr)
 	}
 	c.plan.found(c.from.facts, c.to.facts)
-	looks := []func(context.Context) error{c.checkRights, c.checkRoles, c.planSentinels, c.planUsers, c.planReverse, c.planLosses, c.Switch.check}
+	looks := []func(context.Context) error{c.checkRights, c.checkRoles, c.planSentinels, c.planSaving, c.planUsers, c.planReverse, c.planLosses, c.Switch.check}
 	if c.Abort {
-		looks = looks[:3]
+		looks = looks[:4]
 	}
 	for _, look := range looks {
 		if err := look(ctx); err != nil {
@@ -59,33 +61,36 @@ func (c *Cutover) Look(ctx context.Context) (*change.Plan, error) {
 }
 
 func (c *Cutover) checkRights(ctx context.Context) error {
-	from, to := []right{mayInfo, mayPause, mayKill, mayGet, maySet}, []right{mayInfo, mayFollow}
+	from, to := []right{mayInfo, mayPause, mayList, mayKill, mayGet, maySet}, []right{mayInfo, mayFollow}
 	switch {
 	case c.Other.shard && !c.Other.ownsAllSlots(ctx):
 		return fmt.Errorf("%v is one shard of a Redis Cluster, and the others would stay writable. To move all shards, %s", c.Other, copyOnce)
 	case c.from.trivet:
-		from = []right{mayInfo, mayPause, mayKill, mayFollow, mayLink}
+		from = []right{mayInfo, mayPause, mayList, mayKill, mayFollow, mayLink}
 	case c.Reverse != "":
 		from = append(from, mayFollow)
 	}
 	if !c.to.trivet {
 		to = append(to, mayGet)
 	}
-	err := errors.Join(c.from.need(ctx, from...), c.from.needUnpause(ctx), c.to.need(ctx, to...))
+	var unpause error
+	if c.switchesFirst() {
+		to, unpause = append(to, mayPause, mayList, mayKill), c.to.needQueued(ctx, "CLIENT", "UNPAUSE")
+	}
+	err := errors.Join(c.from.need(ctx, from...), c.from.needQueued(ctx, "CLIENT", "UNPAUSE"), c.to.need(ctx, to...), unpause)
 	if errors.Is(err, errNoRight) {
-		return fmt.Errorf("%w\nThe cutover needs that. If you cannot grant it, stop the producers and workers, run trivet verify, and then trivet promote", err)
+		return fmt.Errorf("%w\nThe cutover needs that. If you cannot grant it, stop the producers and workers, run trivet verify, and then trivet promote --force", err)
 	}
 	return err
 }
 
 // checkRoles makes sure that the sides are the primary and its replica, or were so before a cutover was killed.
 func (c *Cutover) checkRoles(ctx context.Context) error {
-	if c.to.follows && c.to.id != "" && c.to.id == c.from.previous && c.to.seeFollows(ctx, c.from, c.Timeout) == nil { // after an undone cutover
-		if err := c.to.look(ctx); err != nil {
-			return err
-		}
+	if err := c.awaitLink(ctx); err != nil {
+		return err
 	}
 	from, to := c.from.facts, c.to.facts
+	interrupted := !from.trivet && to.id != from.id && to.primary == from.addr && c.from.isFenced(ctx) // and Redis has restarted since
 	refusal, err := c.from.tryWrite(ctx)
 	switch {
 	case from.follows && !from.trivet && !c.Finish && (to.follows || !from.followsCluster(to)):
@@ -95,13 +100,15 @@ func (c *Cutover) checkRoles(ctx context.Context) error {
 	case from.state == server.LinkStopped:
 		return fmt.Errorf("%v follows %s, and its link has stopped: see trivet status", from, from.primary)
 	case c.Finish:
-		return c.checkPromoted(refusal == "")
+		return c.checkPromoted(ctx, refusal == "")
 	case !to.follows:
-		return c.explainPrimary()
+		return c.explainPrimary(ctx)
 	case from.follows && !c.handedOver():
 		return fmt.Errorf("%v follows %s, so it has no writes to hand over: run the cutover with the primary", from, from.primary)
-	case c.Abort && to.id != "" && (to.id == from.id || to.id == from.previous):
+	case c.Abort && (interrupted || to.id != "" && (to.id == from.id || to.id == from.previous)):
 		return nil
+	case interrupted:
+		return fmt.Errorf("%v has restarted during a cutover, and is fenced: add --abort to make it writable, and begin again with trivet import --follow", from)
 	case to.state == server.LinkStopped && (to.id != from.id || to.offset >= from.offset), from.trivet && to.followsAnother(from):
 		return fmt.Errorf("the link of %v has stopped, or it has the data of another cluster: see trivet status", to)
 	case to.id == "" || to.id != from.id:
@@ -121,6 +128,22 @@ func (c *Cutover) checkRoles(ctx context.Context) error {
 	return catchUp(ctx, c.from, c.to, c.Timeout)
 }
 
+// awaitLink gives a replica time to connect, after an undone cutover or a restart of Redis.
+func (c *Cutover) awaitLink(ctx context.Context) error {
+	replica, primary := c.to, c.from
+	switch other := c.Other; {
+	case c.to.follows && c.to.id != "" && c.to.id == c.from.previous:
+	case (c.Back || c.Finish) && !other.trivet && other.follows && !other.up() && !c.Cluster.follows:
+		replica, primary = other, c.Cluster
+	default:
+		return nil
+	}
+	if replica.seeFollows(ctx, primary, c.Timeout) != nil {
+		return nil // checkRoles says what is wrong
+	}
+	return errors.Join(replica.look(ctx), primary.look(ctx))
+}
+
 // handedOver reports whether a cutover was killed while the sides followed each other. The old one then has the
 // stream that the new one follows, and has never had a write from its link.
 func (c *Cutover) handedOver() bool {
@@ -128,7 +151,7 @@ func (c *Cutover) handedOver() bool {
 }
 
 // explainPrimary says what to do if the new side is not a replica.
-func (c *Cutover) explainPrimary() error {
+func (c *Cutover) explainPrimary(ctx context.Context) error {
 	from, to := c.from.facts, c.to.facts
 	switch {
 	case c.Abort:
@@ -136,7 +159,7 @@ func (c *Cutover) explainPrimary() error {
 	case from.follows && from.followsCluster(to) && from.up():
 		return fmt.Errorf("%v is the primary already, and %v follows it. To move the writes there, add or remove --back. "+
 			"To complete a cutover that was killed, add --finish", to, from)
-	case c.tookOver():
+	case c.tookOver(ctx):
 		return fmt.Errorf("%v follows no primary, and is writable. To complete a cutover that was killed, add --finish", to)
 	case c.Back:
 		return fmt.Errorf("%v does not follow the cluster: make it a replica first, see docs/import.md", to)
@@ -145,18 +168,21 @@ func (c *Cutover) explainPrimary() error {
 }
 
 // tookOver reports whether the new side remembers the old one as its primary. That may already follow it, and
-// then has its stream, or none during a full sync.
-func (c *Cutover) tookOver() bool {
+// then has its stream, or none during a full sync. A Redis that has restarted has a new stream, but still its fence.
+func (c *Cutover) tookOver(ctx context.Context) bool {
 	from, to := c.from.facts, c.to.facts
 	if from.follows && from.up() {
 		return to.previous != "" && from.id == to.id
+	}
+	if to.previous != "" && !from.trivet && !from.follows && c.from.wasFencedIn(ctx, to.previous) {
+		return true
 	}
 	return to.previous != "" && (from.id == to.previous || from.follows && slices.Contains([]string{to.id, ""}, from.id))
 }
 
 // checkPromoted makes sure that only the new side is writable, and that it has taken over from the old one. If
 // that is writable too, it may have writes that the new side lacks.
-func (c *Cutover) checkPromoted(fromWritable bool) error {
+func (c *Cutover) checkPromoted(ctx context.Context, fromWritable bool) error {
 	from, to := c.from.facts, c.to.facts
 	switch {
 	case to.follows:
@@ -168,49 +194,12 @@ func (c *Cutover) checkPromoted(fromWritable bool) error {
 		return fmt.Errorf("%v is writable too, so there is no cutover to finish", from)
 	case to.previous == "":
 		return fmt.Errorf("%v has no record of a cutover. To begin one, run trivet import --follow", to)
-	case !c.tookOver():
+	case !c.tookOver(ctx):
 		return fmt.Errorf("%v took over from another server, not from %v, or has been restored since: its primary had the replication ID %s", to, from, to.previous)
 	case from.trivet && c.Reverse == "":
 		c.Reverse = from.primary
 	}
 	return nil
-}
-
-// planLosses notes what the new side lacks, and who else is concerned.
-func (c *Cutover) planLosses(ctx context.Context) error {
-	p := &c.plan
-	if others := c.from.replicaAddrs(); len(others) > 0 && !c.grouped {
-		p.warn("%v has other replicas, %s. They stay read-only: make sure that nothing promotes one of them.", c.from, quoteAll(others))
-	}
-	if c.to.trivet {
-		c.weighLateWrites()
-		return nil
-	}
-	has, err := c.from.contents(ctx)
-	if has.jobs > 0 {
-		what := count(has.jobs, "leased or delayed job")
-		p.lose(fmt.Sprintf("%v: %s, which Redis cannot hold", c.from, what), c.Force,
-			fmt.Errorf("%v has %s, which Redis cannot hold: finish or return them, or add --force to lose them", c.from, what))
-	}
-	return cmp.Or(err, c.planUnfence(ctx))
-}
-
-// pingSize is what a heartbeat adds to a Redis's offset. It sends them to its replicas even during a pause.
-const pingSize = 14
-
-// weighLateWrites notes what a Redis has written since the cluster left it, as after trivet promote. It would
-// lose that as a replica.
-func (c *Cutover) weighLateWrites() {
-	from, to := c.from.facts, c.to.facts
-	if !c.Finish || c.Reverse == "" || from.trivet || from.follows || to.fields["feed_offset2"] == "" {
-		return
-	}
-	late := from.offset - to.fields.number("feed_offset2")
-	if late%pingSize != 0 || late > pingSize && from.replicas() == 0 {
-		c.plan.lose(fmt.Sprintf("%v: %d bytes of writes since the promotion", from, late), c.Force,
-			fmt.Errorf("%v has %d bytes of writes that %v never got, and would lose them by following it. They may only be expired keys: "+
-				"save what you need, and add --force", from, late, to))
-	}
 }
 
 // planUnfence lifts the fence that an earlier cutover has left on a Redis, which counts once it is promoted.

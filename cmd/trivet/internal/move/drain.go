@@ -4,38 +4,19 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 )
 
-// A Celery worker takes a job with BRPOP, and then records it on another connection. A pause between the two holds
-// the second write, and the job is lost with that connection. So a paused side lets such writes through first.
 const (
-	// drainTime is how long it does that.
+	// drainTime is how long a paused side lets held writes through.
 	drainTime = 2 * time.Second
-	// drainStep is how long workers get to send their next command.
+	// drainStep is how long clients get to send their next command.
 	drainStep = 20 * time.Millisecond
+	// shortestStep is what that shrinks to, so that a busy client can be disconnected between two writes.
+	shortestStep = 2 * time.Millisecond
 	// drainPatience is how long a worker that has a job may stay silent. Then it is running that job.
 	drainPatience = 300 * time.Millisecond
 )
-
-func (c connection) waits() bool { return strings.Contains(c["flags"], "b") }
-func (c connection) pops() bool  { return c["cmd"] == "brpop" }
-
-// hasJob reports whether a pop has just been answered, and no other has followed.
-func (c connection) hasJob() bool {
-	idle, _ := strconv.Atoi(c["idle"])
-	return c.pops() && !c.waits() && idle <= 1
-}
-
-// records reports whether the pause holds one of the transactions with which a Celery worker records a job or its end.
-func (c connection) records() bool {
-	return (c["cmd"] == "zadd" || c["cmd"] == "zrem") && c.waits() && strings.Contains(c["flags"], "x")
-}
-
-// ofCelery also recognizes a worker's subscription to its commands.
-func (c connection) ofCelery() bool { return c["psub"] != "0" || c.records() }
 
 // A riskError is an error that --force overrides.
 type riskError struct{ cause, remedy string }
@@ -44,50 +25,85 @@ func (e riskError) Error() string {
 	return e.cause + ": " + e.remedy + ", or add --force to risk losing jobs"
 }
 
-// drain lifts the pause for a moment, as often as workers wait to record a job. The side is paused when it returns
-// nil or a riskError.
-func (s *Side) drain(ctx context.Context, pause func(context.Context) error) error {
-	for began, lifted := time.Now(), time.Now(); ; time.Sleep(drainStep) {
-		patient := time.Since(lifted) < drainPatience
-		all := s.connections(ctx)
-		held := slices.ContainsFunc(all, connection.ofCelery) && slices.ContainsFunc(all, func(c connection) bool { return c.waits() && !c.pops() })
+const stopOrRetry = "stop the clients, add --clients-retry if they send a write again after losing their connection"
+
+// A drain lifts a side's pause for a moment, as often as that holds writes. It also waits for the write with
+// which a worker may record a job that it has just taken, since no client would send that one again.
+type drain struct {
+	side  *Side
+	pause func(context.Context) error
+	cut   *cutWrites
+	// switched says that a client which is disconnected goes to the new side, and waits there.
+	switched     bool
+	clientsRetry bool
+}
+
+// run leaves the side paused when it returns nil or a riskError.
+func (d drain) run(ctx context.Context) error {
+	var taken time.Time     // when a worker was last seen with a new job
+	var before []connection // of the last round
+	step := drainStep
+	for end := time.Now().Add(drainTime); ; {
+		time.Sleep(step)
+		all, err := d.side.applications(ctx)
+		if err != nil {
+			return err
+		}
+		if slices.ContainsFunc(all, connection.hasJob) {
+			taken = time.Now()
+		}
+		settled, late := time.Since(taken) > drainPatience, time.Now().After(end)
+		held := slices.ContainsFunc(all, connection.writes)
+		done := settled && (!held || d.clientsRetry)
 		switch {
-		case !slices.ContainsFunc(all, connection.hasJob):
+		case d.switched && (done || settled && late): // giving up would cost the writes that wait at the new side
+			return d.cut.disconnect(ctx, d.side)
+		case done:
 			return nil
-		case held && time.Since(began) < drainTime:
-			if err := s.liftPause(ctx, all); err != nil {
+		case settled && late:
+			return riskError{fmt.Sprintf("clients keep writing to %v", d.side), stopOrRetry}
+		case late:
+			return riskError{"workers take jobs faster than the pause can stop them",
+				fmt.Sprintf("stop them, run the cutover on a machine nearer to %v", d.side)}
+		}
+		if err := d.cut.disconnectSome(ctx, d.side, d.leaving(all, before)); err != nil {
+			return err
+		}
+		if held {
+			if err := d.lift(ctx); err != nil {
 				return err
 			}
-			if err := pause(ctx); err != nil {
-				return err
-			}
-			lifted = time.Now()
-		case slices.ContainsFunc(all, connection.records):
-			return riskError{"the Celery workers take jobs faster than the pause can stop them",
-				fmt.Sprintf("stop them, run the cutover on a machine nearer to %v", s)}
-		case !patient:
-			return nil
+		}
+		before = all
+		if d.switched {
+			step = max(step/2, shortestStep)
 		}
 	}
 }
 
-// liftPause first disconnects the workers that wait for a job, or they would take the next.
-func (s *Side) liftPause(ctx context.Context, all []connection) error {
-	pipe := s.client.Pipeline()
+// leaving returns the connections to close before the pause is lifted: those that would take the next job, and
+// after the switch all that have no write under way.
+func (d drain) leaving(all, before []connection) (some []connection) {
+	hadJob := map[string]bool{}
+	for _, c := range before {
+		hadJob[c["id"]] = c.hasJob()
+	}
 	for _, c := range all {
 		switch {
-		case !c.pops() || !c.waits():
-		case s.trivet: // a pop that began before the pause may have been answered meanwhile
-			pipe.Do(ctx, "CLIENT", "KILL", "ID", c["id"], "FLAGS", "b")
-		default:
-			pipe.Do(ctx, "CLIENT", "KILL", "ID", c["id"])
+		case c.writes() || c.subscribes():
+		case c.hasJob() && !hadJob[c["id"]]: // a trivet may still be applying the pop
+		case c.pops() || d.switched:
+			some = append(some, c)
 		}
 	}
-	pipe.Do(ctx, "CLIENT", "UNPAUSE")
-	if _, err := pipe.Exec(ctx); err != nil {
-		return s.fail("CLIENT", err)
+	return some
+}
+
+func (d drain) lift(ctx context.Context) error {
+	if err := d.side.unpause(ctx); err != nil {
+		return err
 	}
-	return nil
+	return d.pause(ctx)
 }
 
 // awaitDeliveries waits until every job that a paused cluster has handed out has reached its worker or has returned to

@@ -105,14 +105,23 @@ var errCannotProbe = errors.New("the cluster cannot look at other servers")
 // probe returns the facts of another server as this cluster finds them, with the credentials that a link
 // would have.
 func (s *Side) probe(ctx context.Context, addr string, login credentials) (facts, error) {
-	text, err := s.client.Do(ctx, append(followCommand(addr, login), "DRYRUN")...).Text()
+	return s.dryRun(ctx, addr, followCommand(addr, login))
+}
+
+// probePrimary is probe for the server that this cluster follows, with the link's own credentials.
+func (s *Side) probePrimary(ctx context.Context) (facts, error) {
+	return s.dryRun(ctx, s.primary, []any{"RAFT", "UNFOLLOW"})
+}
+
+func (s *Side) dryRun(ctx context.Context, addr string, command []any) (facts, error) {
+	text, err := s.client.Do(ctx, append(command, "DRYRUN")...).Text()
 	switch {
 	case isForbidden(err) || isReply(err) && err.Error() == "ERR syntax error":
 		return facts{}, errCannotProbe
 	case isReply(err):
 		return facts{}, errors.New(strings.TrimPrefix(err.Error(), "ERR "))
 	}
-	return factsOf(addr, parseFields(text)), s.fail("RAFT FOLLOW", err)
+	return factsOf(addr, parseFields(text)), s.fail(fmt.Sprint("RAFT ", command[1]), err)
 }
 
 func (x facts) product() string {

@@ -3,6 +3,7 @@ package move
 import (
 	"context"
 	"errors"
+	"hash/crc32"
 	"strconv"
 )
 
@@ -14,6 +15,17 @@ const (
 	// unreachable is added to a number, here and in a Sentinel's quorum, so the operator's own value is the remainder.
 	unreachable = 1_000_000
 )
+
+// markOf returns the multiple of unreachable that fences the primary of a stream. A Redis forgets its stream when
+// it restarts, and is then known by that number. It stays within Redis's limit of 2^31.
+func markOf(stream string) int { return 2 + int(crc32.ChecksumIEEE([]byte(stream))%2000) }
+
+// wasFencedIn reports whether a cutover has fenced the Redis as the primary of a stream.
+func (s *Side) wasFencedIn(ctx context.Context, stream string) bool {
+	text, _ := s.setting(ctx, minReplicas) // then it is not known
+	n, _ := strconv.Atoi(text)
+	return n/unreachable == markOf(stream)
+}
 
 // minReplicas returns how many replicas the operator asks for, and whether the Redis is fenced.
 func (s *Side) minReplicas(ctx context.Context) (own int, fenced bool, _ error) {
@@ -32,24 +44,32 @@ func (s *Side) isFenced(ctx context.Context) bool {
 	return fenced
 }
 
-// tryFence changes nothing, but shows in time whether a managed service allows the setting.
-func (s *Side) tryFence(ctx context.Context) error {
-	was, err := s.setting(ctx, minReplicas)
-	if err != nil {
-		return err
+// fenceSettings returns the settings that fence a Redis, and their present values. A fence that is there stays as it is.
+func (s *Side) fenceSettings(ctx context.Context, stream string) (fence, now map[string]string, _ error) {
+	own, fenced, err := s.minReplicas(ctx)
+	replicas, errReplicas := s.setting(ctx, minReplicas)
+	lag, errLag := s.setting(ctx, maxLag)
+	fence = map[string]string{}
+	if !fenced {
+		fence[minReplicas] = strconv.Itoa(own + markOf(stream)*unreachable)
 	}
-	return s.set(ctx, minReplicas, was)
+	if lag == "0" {
+		fence[maxLag] = "10"
+	}
+	return fence, map[string]string{minReplicas: replicas, maxLag: lag}, errors.Join(err, errReplicas, errLag)
 }
 
 func (s *Side) setFence(ctx context.Context) error {
-	own, _, err := s.minReplicas(ctx)
-	if err == nil {
-		err = s.set(ctx, minReplicas, strconv.Itoa(own+unreachable))
+	fence, _, err := s.fenceSettings(ctx, s.id)
+	if err != nil {
+		return err
 	}
-	if lag, _ := s.setting(ctx, maxLag); err == nil && lag == "0" {
-		err = s.set(ctx, maxLag, "10")
+	for name, value := range fence {
+		if err := s.set(ctx, name, value); err != nil {
+			return err
+		}
 	}
-	return err
+	return nil
 }
 
 func (s *Side) liftFence(ctx context.Context) error {
@@ -61,7 +81,3 @@ func (s *Side) liftFence(ctx context.Context) error {
 }
 
 func (s *Side) unpause(ctx context.Context) error { return s.do(ctx, "CLIENT", "UNPAUSE") }
-
-func (s *Side) disconnect(ctx context.Context) error {
-	return errors.Join(s.do(ctx, "CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes"), s.do(ctx, "CLIENT", "KILL", "TYPE", "pubsub"))
-}

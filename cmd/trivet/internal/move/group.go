@@ -32,7 +32,7 @@ func (c *Cutover) planSentinels(ctx context.Context) error {
 	if g == nil || err != nil {
 		return err
 	}
-	c.grouped = true
+	c.grouped, c.files.servers = true, g.replicas
 	for _, s := range slices.Concat(g.replicas, g.sentinels) {
 		c.plan.found(s.facts)
 	}

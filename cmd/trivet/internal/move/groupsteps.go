@@ -54,7 +54,7 @@ func (g *group) planLeaving(h *handover, reversed bool) {
 	for _, r := range g.replicas {
 		h.prepare.add(r, "refuse writes even if promoted, by "+minReplicas, r.setFence)
 		h.undo.add(r, "lift the fence", r.liftFence)
-		h.promoted.add(r, "disconnect the clients", r.disconnect)
+		h.promoted.add(r, "disconnect the clients", h.disconnect(r))
 	}
 	for _, s := range g.sentinels {
 		h.undo.add(s, "allow failovers again", func(ctx context.Context) error {
@@ -65,12 +65,11 @@ func (g *group) planLeaving(h *handover, reversed bool) {
 	h.undo.add(g.cluster, "forget the group's members", g.forget)
 	if reversed {
 		h.retire.add(g.primary, "refuse writes even if promoted, by "+minReplicas, func(ctx context.Context) error {
-			return cmp.Or(g.primary.disconnect(ctx), g.primary.setFence(ctx))
+			return cmp.Or(h.cut.disconnect(ctx, g.primary), g.primary.setFence(ctx))
 		})
 	}
 	h.expect(fmt.Sprintf("The Sentinels have forgotten %q, and none of its %d Redis servers takes writes. Sentinel clients find the cluster under that name.",
 		g.Name, len(g.Servers)), g.seeLeft)
-	g.planRewrite(h, "would make it writable again: shut it down")
 }
 
 func (g *group) seeLeft(ctx context.Context) error {
@@ -92,21 +91,6 @@ func (g *group) seeLeft(ctx context.Context) error {
 		}
 		return err
 	}))...)
-}
-
-// planRewrite has the servers keep their new settings over a restart. Sentinels rewrite those files too. A server
-// that has none gets a note, since there is nothing to try again.
-func (g *group) planRewrite(h *handover, otherwise string) {
-	for _, s := range append([]*Side{g.primary}, g.replicas...) {
-		h.persist.add(s, "save its settings with CONFIG REWRITE", func(ctx context.Context) error {
-			err := s.do(ctx, "CONFIG", "REWRITE")
-			if !isReply(err) {
-				return err
-			}
-			h.notes = append(h.notes, fmt.Sprintf("%v. A restart %s.", err, otherwise))
-			return nil
-		})
-	}
 }
 
 // await waits until a Sentinel sees the primary at work.
@@ -179,7 +163,6 @@ func (g *group) planReturn(h *handover, p *plan) {
 		p.warn("The Sentinels will log in to Redis with the credentials of the URL, since they do not reveal their former ones.")
 	}
 	h.expect(fmt.Sprintf("%s watch %v as %q.", count(len(g.sentinels), "Sentinel"), g.primary, g.Name), g.seeWatched)
-	g.planRewrite(h, "could bring back old settings: check its configuration")
 }
 
 func (g *group) seeWatched(ctx context.Context) error {

@@ -4,16 +4,19 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/trivetdb/trivet/cmd/trivet/internal/change"
+	"github.com/trivetdb/trivet/cmd/trivet/internal/display"
 	"github.com/trivetdb/trivet/fsm/spec"
 )
 
 var errIncomplete = errors.New("the full sync has not finished, so the data are incomplete: wait for it, or add --force")
 
 // Promote returns the plan that makes a cluster writable without its primary.
-func Promote(cluster *Side, force bool) (*change.Plan, error) {
+func Promote(ctx context.Context, cluster *Side, force bool) (*change.Plan, error) {
 	if err := checkCluster(cluster.facts); err != nil {
 		return nil, err
 	}
@@ -21,6 +24,9 @@ func Promote(cluster *Side, force bool) (*change.Plan, error) {
 	p.found(cluster.facts)
 	if cluster.follows {
 		weighPromotion(p, cluster.facts, force)
+		if err := weighPrimary(ctx, p, cluster, force); err != nil {
+			return nil, err
+		}
 	}
 	p.Act = func(ctx context.Context) error {
 		args := []any{"RAFT", "UNFOLLOW"}
@@ -68,7 +74,65 @@ func weighPromotion(p *plan, cluster facts, force bool) {
 	default:
 		p.Losses = append(p.Losses, fmt.Sprintf("what the primary has acknowledged in the last %d s, and all that it does from now on", lag/1000+1))
 	}
-	if cluster.up() {
-		p.warn("The primary at %s is running, and is not fenced. Keep clients away from it; trivet cutover would fence it and lose nothing.", cluster.primary)
+}
+
+// weighPrimary objects while the primary may take writes, since both sides would then hand out the same jobs.
+func weighPrimary(ctx context.Context, p *plan, cluster *Side, force bool) error {
+	sign, err := cluster.signOfPrimary(ctx)
+	switch {
+	case sign == "":
+	case force:
+		p.warn("The primary at %s is running, and this does not fence it. Keep clients away from it.", cluster.primary)
+	default:
+		p.object(fmt.Errorf("the primary at %s is running (%s), so both sides would take writes and hand out the same jobs. "+
+			"Use trivet cutover, which fences it, or stop it. For a drill, or if no client can reach it, add --force", cluster.primary, display.Escape(sign)))
 	}
+	return err
+}
+
+// signOfPrimary returns what shows that the cluster's primary may take writes, or "". The state of the link
+// alone does not tell: it is down over a wrong password, and stays up for a while after a machine is lost.
+func (s *Side) signOfPrimary(ctx context.Context) (string, error) {
+	began := time.Now()
+	found, err := s.probePrimary(ctx)
+	switch {
+	case errors.Is(err, errCannotProbe) && s.up():
+		return "the link is up", nil
+	case errors.Is(err, errCannotProbe) && !silent(s.detail):
+		return "the link reports: " + s.detail, nil
+	case errors.Is(err, errCannotProbe):
+		return "", nil
+	case err == nil && found.writesFor(s.facts):
+		return "it answers", nil
+	case err == nil:
+		return "", nil
+	case !silent(err.Error()):
+		return "a connection gets: " + err.Error(), nil
+	}
+	waited := time.Since(began)
+	if err := s.look(ctx); err != nil {
+		return "", err
+	}
+	if lag := s.fields.number("link_lag_ms"); s.up() && lag >= 0 && lag < waited.Milliseconds() {
+		return "the link is up", nil
+	}
+	return "", nil
+}
+
+// writesFor reports whether a server, or a primary that it follows, may take writes beside a cluster.
+func (x facts) writesFor(cluster facts) bool {
+	leader, told := x.fields["leader_id"]
+	switch {
+	case x.is(cluster), x.trivet && told && leader == "":
+		return false
+	case x.follows:
+		return x.up() && x.fields["link_cluster_id"] != cluster.identity || x.state == "" // which a user without INFO does not learn
+	}
+	return true
+}
+
+// silent reports whether a node's error says that nothing has answered it. A proxy without servers hangs up.
+func silent(report string) bool {
+	return report == "" || slices.ContainsFunc([]string{"dial ", "EOF", "connection reset", "broken pipe", "timeout", "deadline exceeded", "closed network connection"},
+		func(text string) bool { return strings.Contains(report, text) })
 }

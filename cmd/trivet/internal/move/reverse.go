@@ -13,8 +13,6 @@ import (
 	"github.com/trivetdb/trivet/fsm/acl"
 )
 
-const restartNote = "A restart would make Redis writable again: run CONFIG REWRITE there, or shut it down."
-
 // planReverse plans what becomes of the old primary: it follows the new one, or is only fenced.
 func (c *Cutover) planReverse(ctx context.Context) error {
 	from, to := c.from, c.to
@@ -38,14 +36,8 @@ func (c *Cutover) planReverse(ctx context.Context) error {
 			return err
 		}
 	}
-	switch {
-	case c.grouped:
-	case !from.trivet && c.Reverse == "":
-		c.notes = append(c.notes, "Redis is fenced by "+minReplicas+". "+restartNote)
-	case !from.trivet:
-		c.notes = append(c.notes, restartNote)
-	case !to.trivet:
-		c.notes = append(c.notes, "If you have saved Redis's settings since the move, run CONFIG REWRITE there again, or a restart makes it read-only.")
+	if !c.grouped && !from.trivet && c.Reverse == "" {
+		c.notes = append(c.notes, "Redis is fenced by "+minReplicas+".")
 	}
 	return nil
 }

@@ -16,6 +16,7 @@ type right struct {
 
 var (
 	mayPause   = right{"CLIENT PAUSE", []any{"CLIENT", "PAUSE", "never", "WRITE"}}
+	mayList    = right{"CLIENT LIST", []any{"CLIENT", "LIST", "TYPE", "none"}}
 	mayKill    = right{"CLIENT KILL", []any{"CLIENT", "KILL", "TYPE", "none"}}
 	mayGet     = right{"CONFIG GET", []any{"CONFIG", "GET", "none"}}
 	maySet     = right{"CONFIG SET", []any{"CONFIG", "SET", "timeout", "never"}}
@@ -52,14 +53,14 @@ func (s *Side) lacks(commands ...string) error {
 	return fmt.Errorf("%v %w %s", s, errNoRight, strings.Join(commands, ", "))
 }
 
-// needUnpause is need for a command that has no argument to get wrong, so it is queued and discarded. A user
+// needQueued is need for a command that has no argument to get wrong, so it is queued and discarded. A user
 // without MULTI gets the benefit of the doubt.
-func (s *Side) needUnpause(ctx context.Context) error {
+func (s *Side) needQueued(ctx context.Context, command, subcommand string) error {
 	client := s.open(0)
 	defer client.Close() // which discards the transaction
 	conn := client.Conn()
-	if conn.Do(ctx, "MULTI").Err() == nil && isForbidden(conn.Do(ctx, "CLIENT", "UNPAUSE").Err()) {
-		return s.lacks("CLIENT UNPAUSE")
+	if conn.Do(ctx, "MULTI").Err() == nil && isForbidden(conn.Do(ctx, command, subcommand).Err()) {
+		return s.lacks(command + " " + subcommand)
 	}
 	return nil
 }

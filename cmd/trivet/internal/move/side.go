@@ -20,7 +20,8 @@ type Side struct {
 	facts
 	dialer admin.Dialer
 	client *redis.Client
-	peers  []*Side // that were opened through it
+	admin  *admin.Client // only of the cluster
+	peers  []*Side       // that were opened through it
 }
 
 // Open connects to the first of a cluster's addresses that answers. The caller closes the Side.
@@ -32,6 +33,9 @@ func Open(ctx context.Context, c *admin.Client) (*Side, error) {
 	var errs []error
 	for _, addr := range c.Addresses {
 		s, err := connect(ctx, d, addr)
+		if err == nil {
+			s.admin = c
+		}
 		if err == nil || isReply(err) {
 			return s, err
 		}
