@@ -12,7 +12,7 @@ func standby(ctx context.Context, s *suite) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	note, err := s.walk(ctx, "standby.md", "./helm/trivet", chart)
+	note, err := s.walk(ctx, "standby.md", "./helm/trivet", chart, "/trivet promote", "/trivet promote --force") // a drill, since the primary keeps running
 	if err != nil {
 		return note, err
 	}
