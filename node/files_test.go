@@ -116,21 +116,19 @@ func TestUsersFile(t *testing.T) {
 		}
 		users("[bob default eve]")
 
-		// An empty file deletes nobody, also after a restart. It is valid once its users are gone.
+		// An empty file deletes nobody at first, also after a restart.
 		faulty := func(want string) {
 			t.Helper()
 			for _, m := range c.members {
 				untilScraped(t, m.host+" has faulty="+want, func() bool { return m.metric(`trivet_file_faulty{file="users"}`) == want })
 			}
 		}
-		put("", "a", "b")
-		put("# generated\n", "c")
+		put("", "a", "b", "c")
 		faulty("1")
 		c.members[0].kill()
 		c.members[0].start()
 		faulty("1")
 		users("[bob default eve]")
-		c.members[0].acl("DELUSER", "bob")
 		faulty("0")
 		users("[default eve]")
 		c.sameState()

@@ -170,6 +170,7 @@ func (r *reloader) watchPasswords() {
 			return err
 		}
 		r.front.SetPasswords(now.accepted())
+		r.users.setPasswords(now)
 		r.monitor.configured.Store(&now)
 		r.cfg.Log.Info("reloaded the client passwords", "passwords", len(now.clean))
 		now.warnOfSpaces(r.cfg.Log)

@@ -6,10 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/acl"
@@ -21,8 +23,9 @@ import (
 	"github.com/trivetdb/trivet/node/textfile"
 )
 
-// A userSync brings the users of a file into the replicated state. Whenever the state may lack
-// them, the server checks clients against the file itself; see server.PendingUsers.
+// A userSync brings the users of a file into the replicated state, and takes out the credentials that the configuration
+// has lost. Whenever the state may be behind, the server checks clients against the configuration itself; see
+// server.PendingUsers.
 type userSync struct {
 	file    string // "" for none
 	replica *replica.Replica
@@ -31,6 +34,8 @@ type userSync struct {
 	log     *slog.Logger
 
 	hasPassword bool // the configuration gives the default user one
+	record      passwordRecord
+	hashes      []string // of the configured passwords; changing it needs applying and mu
 
 	valid   atomic.Pointer[usersFile] // the last contents that were accepted
 	applied atomic.Bool               // the file has been applied since the start
@@ -43,8 +48,8 @@ type userSync struct {
 	applying task.Mutex // held while the file is applied
 
 	// Only reload uses these.
-	seen         string // the text at the last call
-	startedEmpty bool   // or truncated, and no file has been accepted since
+	seen      string    // the text at the last call
+	seenSince time.Time // when it last changed
 }
 
 // newUserSync must be called before the replica is opened, and its field replica set afterwards.
@@ -53,25 +58,66 @@ func newUserSync(c *Config, front *server.Server, dir *store.Dir) *userSync {
 	u := &userSync{
 		file: c.UsersFile, front: front, dir: dir, log: c.Log, hasPassword: c.hasPassword(),
 		due: make(chan struct{}, 1), applying: task.NewMutex(), seen: file.text,
+		record: passwordRecord{c.Host.FS, filepath.Join(c.DataDir, passwordRecordName)}, hashes: c.files.passwords.hashes(),
 	}
 	if err := u.checkAgainstOutline(file.text); err != nil {
 		u.log.Error("ignoring the users file; the cluster's users stay as they are until you fix the file", "err", err)
-		file = usersFile{users: acl.NewUsers()}
+		file = usersFile{users: acl.NewUsers(), ignored: true}
 	}
-	u.startedEmpty = len(file.lines) == 0
+	if c.UsersFile != "" && file.text == "" {
+		file.ignored = true
+	}
 	u.valid.Store(&file)
 	u.applied.Store(len(file.lines) == 0)
-	if len(file.lines) > 0 {
+	if file.text != "" {
 		u.saveOutline(file.text)
-		before, _ := dir.UserNames() // apply reports the error
-		u.setPending(file.missing(before))
+	}
+	if len(file.lines) > 0 || len(u.formerNames(&file)) > 0 || u.passwordsChanged() {
+		u.setPending()
 	}
 	return u
 }
 
+// formerNames returns the users that came from a file at this node, as far as that file can judge them.
+func (u *userSync) formerNames(file *usersFile) []string {
+	if file.ignored {
+		return nil
+	}
+	names, _ := u.dir.UserNames() // apply reports the error
+	return names
+}
+
+// passwordsChanged reports whether the node has had other passwords. If it has had none, it records the present ones.
+func (u *userSync) passwordsChanged() bool {
+	before, err := u.record.read()
+	if len(before) > 0 {
+		return !slices.Equal(before, fingerprints(u.hashes))
+	}
+	if err := cmp.Or(err, u.record.write(u.hashes)); err != nil {
+		u.log.Warn("cannot use the data directory, so a password that ACL SETUSER has kept may outlive its removal; check the disk", "err", err)
+	}
+	return false
+}
+
+// setPasswords is called when the configured passwords have changed.
+func (u *userSync) setPasswords(p passwords) {
+	u.applying.Lock()
+	defer u.applying.Unlock()
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.hashes = p.hashes()
+	u.setPending()
+	task.Signal(u.due)
+}
+
+func (u *userSync) defaultChange(file *usersFile) defaultChange {
+	before, _ := u.record.read() // passwordsChanged has reported the error
+	return defaultChange{inFile: file.has(acl.Default), names: u.formerNames(file), configured: u.hashes, before: before}
+}
+
 // checkComplete returns an error if text is the last accepted file, cut off inside a line.
 func (u *userSync) checkComplete(text string) error {
-	if u.startedEmpty {
+	if u.valid.Load().text == "" {
 		return u.checkAgainstOutline(text)
 	}
 	return textfile.CheckComplete(u.file, u.valid.Load().text, text)
@@ -104,20 +150,36 @@ func (u *userSync) invalidate() {
 	u.mu.Lock()
 	u.generation++
 	if !u.pending {
-		u.setPending(nil)
+		u.announce(&server.PendingUsers{})
 	}
 	u.mu.Unlock()
 	task.Signal(u.due)
 }
 
 // setPending needs mu, once the replica is open.
-func (u *userSync) setPending(gone []string) {
-	file, p := u.valid.Load(), &server.PendingUsers{Gone: gone}
+func (u *userSync) setPending() {
+	file := u.valid.Load()
+	change := u.defaultChange(file)
+	u.announce(&server.PendingUsers{Gone: file.missing(change.names), Default: func(now *acl.User) []string {
+		rules, _ := change.rules(now)
+		return rules
+	}})
+}
+
+// announce adds the file's users to p, and has the server go by it. It needs mu.
+func (u *userSync) announce(p *server.PendingUsers) {
+	file := u.valid.Load()
 	for _, line := range file.lines {
 		p.Users = append(p.Users, file.users.Get(line.Name))
 	}
 	u.pending = true
 	u.front.SetPendingUsers(p)
+}
+
+func (u *userSync) isPending() bool {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return u.pending
 }
 
 // run tells the server once this node has caught up, and then applies the file as soon as it is
@@ -126,10 +188,14 @@ func (u *userSync) run(ctx context.Context) {
 	for ctx.Err() == nil && u.front.Settle(ctx) != nil {
 		lead.Retry(ctx)
 	}
-	for {
-		_ = u.applyPending(ctx) // reload tries again, and reports the error
-		if task.Wait(ctx, u.due) != nil {
-			return
+	for ctx.Err() == nil {
+		if err := u.applyPending(ctx); err != nil && u.file == "" && ctx.Err() == nil { // otherwise reload reports it
+			u.log.Error("cannot remove credentials that are no longer configured; trying again", "err", err)
+		}
+		if u.isPending() {
+			_ = task.Sleep(ctx, reloadPeriod)
+		} else {
+			_ = task.Wait(ctx, u.due)
 		}
 	}
 }
@@ -147,7 +213,11 @@ func (u *userSync) readFile() error {
 		return err
 	}
 	text, before := string(raw), u.seen
-	if u.seen = text; text != before || text == u.valid.Load().text && !u.startedEmpty {
+	u.seen = text
+	if text != before || u.seenSince.IsZero() {
+		u.seenSince = time.Now()
+	}
+	if valid := u.valid.Load(); text != before || text == valid.text && !valid.ignored {
 		return nil
 	}
 	if err := u.checkComplete(text); err != nil {
@@ -160,22 +230,17 @@ func (u *userSync) readFile() error {
 	u.applying.Lock()
 	defer u.applying.Unlock()
 	names, _ := u.dir.UserNames() // apply reports the error
-	gone := file.missing(names)
-	if len(file.lines) == 0 {
-		if users := u.front.Users(); users != nil {
-			gone = slices.DeleteFunc(gone, func(name string) bool { return users.Get(name) == nil })
-		}
-		if len(gone) > 0 {
-			return errEmptied(gone)
-		}
+	if text == "" && len(names) > 0 && time.Since(u.seenSince) < emptyGrace {
+		return errEmptied
 	}
-	u.saveOutline(text)
+	if text != "" {
+		u.saveOutline(text)
+	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	u.startedEmpty = false
 	u.valid.Store(&file)
 	if len(file.lines) > 0 || len(names) > 0 {
-		u.setPending(gone)
+		u.setPending()
 	}
 	return nil
 }
@@ -203,7 +268,9 @@ func (u *userSync) applyPending(ctx context.Context) error {
 		u.pending = false
 		u.front.SetPendingUsers(nil)
 		u.applied.Store(true)
-		u.log.Info("applied the users file", "users", len(file.lines))
+		if u.file != "" && !file.ignored {
+			u.log.Info("applied the users file", "users", len(file.lines))
+		}
 	}
 	return nil
 }
@@ -218,17 +285,46 @@ func (u *userSync) apply(ctx context.Context, file *usersFile) error {
 	if err != nil {
 		u.log.Error("users removed from the file may still exist: delete them with ACL DELUSER", "err", err)
 	}
-	now, gone := file.names(), file.missing(before)
-	if err := u.dir.SetUserNames(slices.Concat(now, gone)); err != nil {
+	all := slices.Concat(before, file.names())
+	slices.Sort(all)
+	if err := u.dir.SetUserNames(slices.Compact(all)); err != nil {
 		return err
 	}
-	if err := u.set(server.WithActor(ctx, server.Actor{Source: "users-file"}), file.lines, gone); err != nil {
+	ctx = server.WithActor(ctx, server.Actor{Source: "users-file"})
+	change := u.defaultChange(file)
+	if err := u.set(ctx, file.lines, file.missing(change.names)); err != nil {
+		return err
+	}
+	locked, err := u.changeDefault(ctx, change)
+	if err != nil {
 		return err
 	}
 	if _, err := u.replica.CatchUp(ctx, false); err != nil { // the leader may have applied it before this node
 		return err
 	}
-	return u.dir.SetUserNames(now)
+	if err := u.record.write(u.hashes); err != nil || file.ignored {
+		return err
+	}
+	if locked {
+		u.log.Warn("the default user has no password since its line has left the users file, so nobody can log in as it; configure a password, or add the line again")
+		return u.dir.SetUserNames(append(file.names(), lockedDefault))
+	}
+	return u.dir.SetUserNames(file.names())
+}
+
+// changeDefault applies a change, and reports whether the default user is locked.
+func (u *userSync) changeDefault(ctx context.Context, change defaultChange) (locked bool, _ error) {
+	var now *acl.User
+	u.replica.View(func(s *fsm.State) { now = s.Users().Get(acl.Default) })
+	rules, locked := change.rules(now)
+	if len(rules) == 0 {
+		return locked, nil
+	}
+	reply, err := u.replica.Do(ctx, "ACL|SETUSER", slices.Concat([]string{"SETUSER", acl.Default}, rules)...)
+	if err == nil && reply.IsError() {
+		err = errors.New(reply.Str)
+	}
+	return locked, err
 }
 
 // set is Node.SetUsers.

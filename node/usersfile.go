@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/node/server"
@@ -16,16 +17,19 @@ import (
 var errNoPass = errors.New("the line \"user default ... nopass\" would turn off the configured password, so clients would need none: " +
 	"remove that line, or replace nopass with >PASSWORD")
 
-// errEmptied refuses a file without users, which is what a failed `render > file` leaves.
-func errEmptied(users []string) error {
-	return fmt.Errorf("the file has no users, which would delete all that came from it; if you want that, run: ACL DELUSER %s", strings.Join(users, " "))
-}
+// emptyGrace is how long a file without a single byte is ignored, since `render > file` leaves one while it runs, and
+// if it fails.
+const emptyGrace = time.Minute
+
+var errEmptied = fmt.Errorf("the file is empty: if it stays so for %v, the users that came from it are deleted; a file with only a comment deletes them at once", emptyGrace)
 
 // A usersFile is the parsed contents of --users-file.
 type usersFile struct {
 	text  string
 	lines []server.UserLine
 	users *acl.Users // those of a new cluster after the lines are applied
+
+	ignored bool // it stands in for a file that was empty or truncated at the start
 }
 
 // parseUsersFile parses the file of a node that has a configured password or not.
@@ -61,11 +65,15 @@ func (f *usersFile) names() (names []string) {
 	return names
 }
 
+func (f *usersFile) has(name string) bool {
+	return slices.ContainsFunc(f.lines, func(line server.UserLine) bool { return line.Name == name })
+}
+
 // missing returns those of the names that the file lacks, except for the default user, who cannot
 // be deleted.
 func (f *usersFile) missing(names []string) []string {
-	own := f.names()
-	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == acl.Default || slices.Contains(own, name) })
+	own := append(f.names(), acl.Default, lockedDefault)
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(own, name) })
 }
 
 // secretText matches the comments, passwords and hashes of a users file, also if they are cut off.

@@ -40,6 +40,8 @@ type userTable struct {
 type PendingUsers struct {
 	Users []*acl.User
 	Gone  []string // names; not that of the default user
+	// Default returns valid rules that change the replicated default user. It may be nil.
+	Default func(*acl.User) []string
 }
 
 func (t *userTable) get() *acl.Users { return t.now.Load() }
@@ -51,6 +53,9 @@ func (t *userTable) set(change func()) (old, now *acl.Users) {
 	change()
 	now = t.replicated
 	if t.pending != nil {
+		if t.pending.Default != nil {
+			now, _ = now.Edit(acl.Default, t.pending.Default(now.Get(acl.Default)), nil)
+		}
 		for _, name := range t.pending.Gone {
 			now = now.Without(name)
 		}
