@@ -57,10 +57,11 @@ func againstLink(tx *Tx, how []byte) resp.Value {
 }
 
 func loadBegin(tx *Tx, args [][]byte) resp.Value {
-	if fail := againstLink(tx, args[2]); fail.IsError() {
+	how, _ := cutImport(tx, args[2])
+	if fail := againstLink(tx, how); fail.IsError() {
 		return fail
 	}
-	if !overKeys(tx, args[2]) && tx.Keyspace().Count() > 0 {
+	if !overKeys(tx, how) && tx.Keyspace().Count() > 0 {
 		return errLoadKeys
 	}
 	tx.Store().Loading = &exec.Restore{ID: string(args[1]), At: tx.Now}
@@ -90,6 +91,7 @@ func loadPart(tx *Tx, args [][]byte) resp.Value {
 // loadEnd may be sent again if the reply was lost.
 func loadEnd(tx *Tx, args [][]byte) resp.Value {
 	l := tx.Store().Loading
+	how, users := cutImport(tx, args[2])
 	defer func() { tx.Store().Entry.Isolated = false }()
 	switch {
 	case l == nil || l.ID != string(args[1]):
@@ -98,29 +100,35 @@ func loadEnd(tx *Tx, args [][]byte) resp.Value {
 		return resp.OK
 	case len(l.Parts) == 0:
 		return errLoadOrder.at(tx.Store().Level)
-	case againstLink(tx, args[2]).IsError():
+	case againstLink(tx, how).IsError():
 		tx.Store().Loading = nil
-		return againstLink(tx, args[2])
-	case !overKeys(tx, args[2]) && tx.Keyspace().Count() > 0:
+		return againstLink(tx, how)
+	case !overKeys(tx, how) && tx.Keyspace().Count() > 0:
 		tx.Store().Loading = nil
 		return errLoadKeys
 	}
-	merges, previous := string(args[2]) == loadMerge && tx.Has(level.Simpledb), &aside{tx: tx}
+	merges, previous := string(how) == loadMerge && tx.Has(level.Simpledb), &aside{tx: tx}
 	space := keyspace.Space{Limit: tx.Store().PinnedLimit(), Beside: &tx.Store().Keys, Rev: tx.Store().Keys.Index}
 	if tx.Has(level.FullRestores) && space.Limit > 0 && !merges {
 		space.Limit, space.Displace = limits.PinnedCeiling(space.Limit), previous.put
 	}
-	from, fail := decodeParts(tx, space, args[2])
+	from, fail := decodeParts(tx, space, how)
 	if from == nil {
 		previous.bringBack()
 		tx.Store().Loading = nil
 		return fail
 	}
 	tx.Store().Recorder.CutOff()
+	if link.SyncsStandby(tx.Store(), how) {
+		users = tx.Store().Link.Users
+	}
+	if tx.Has(level.OwnUsers) {
+		keepAccess(tx.Store(), from, users)
+	}
 	switch {
 	case merges:
 		mergeData(tx, from)
-	case link.SyncsStandby(tx.Store(), args[2]):
+	case link.SyncsStandby(tx.Store(), how):
 		takeFromPrimary(tx.Store(), from)
 	default:
 		replaceData(tx.Store(), from)

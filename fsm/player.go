@@ -5,6 +5,7 @@ import (
 	"io"
 	"strings"
 
+	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/link"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
@@ -44,7 +45,7 @@ func NewPlayer(s *State) *Player {
 	unlimited := settings.With(settings.None, [][]byte{[]byte("work-memory"), []byte(num.Format(settings.MaxWorkLimit))})
 	s.store.Replicated = exec.Replicated{
 		Now: was.Now, Level: was.Level, Functions: was.Functions, Users: was.Users, Settings: settings.ForStandby(unlimited, was.Settings),
-		Link: Link{Addr: link.Archive, Session: 1, Standby: true, Position: Position{ID: "archive"}},
+		Link: Link{Addr: link.Archive, Session: 1, Standby: true, Users: acl.ImportAll, Position: Position{ID: "archive"}},
 	}
 	clear(s.store.Origins)
 	return &Player{s, was.Settings}

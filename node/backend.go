@@ -8,6 +8,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/backup"
+	"github.com/trivetdb/trivet/node/internal/backend"
 	"github.com/trivetdb/trivet/node/server"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -99,12 +100,18 @@ func (n *Node) BackedUp(at time.Time) { n.backups.record(at) }
 // Scratch implements server.Backend.
 func (n *Node) Scratch() (*os.File, error) { return n.backups.scratch() }
 
-// Restore implements server.Backend.
-func (n *Node) Restore(ctx context.Context, f io.ReadSeeker, force bool) (backup.Header, error) {
-	if force {
-		return n.backups.restore(ctx, f, restoreForce)
+// RestoreBackup implements server.Backend.
+func (n *Node) RestoreBackup(ctx context.Context, f io.ReadSeeker, o backend.RestoreOptions) (backend.Restored, error) {
+	how := restoreIfEmpty
+	if o.Force {
+		how = restoreForce
 	}
-	return n.backups.restore(ctx, f, restoreIfEmpty)
+	return n.backups.restore(ctx, f, how, n.external.policy, o.Users)
+}
+
+// PrepareLink implements server.Backend.
+func (n *Node) PrepareLink(ctx context.Context, l fsm.Link) (fsm.Link, error) {
+	return n.external.prepare(ctx, l)
 }
 
 // SaveAs implements server.Backend.
@@ -112,7 +119,7 @@ func (n *Node) SaveAs(ctx context.Context, name string) error { return n.backups
 
 // LoadFrom implements server.Backend.
 func (n *Node) LoadFrom(ctx context.Context, name string, merge bool) (bool, error) {
-	return n.backups.loadFrom(ctx, name, merge)
+	return n.backups.loadFrom(ctx, name, merge, n.external.policy)
 }
 
 // Remove implements server.Backend.

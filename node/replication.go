@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/node/internal/replica"
 	"github.com/trivetdb/trivet/node/internal/replication"
 	"github.com/trivetdb/trivet/node/server"
@@ -24,6 +25,7 @@ import (
 type Primary struct {
 	User         string
 	PasswordFile string
+	Users        string      // "yes" has the link of --standby-of take its users
 	TLS          string      // "yes" or "no"
 	Certificate  Certificate // each part may be missing
 }
@@ -83,6 +85,8 @@ type external struct {
 	feeder   *replication.Feeder
 	follower *replication.Follower
 	standby  standbyFlag
+	policy   importPolicy
+	keys     linkKeys
 }
 
 func newExternal(c *Config) *external {
@@ -99,17 +103,35 @@ func (e *external) open(c *Config, b *backups) {
 			return b.disk.Free()
 		}},
 	}
-	e.replica = b.replica
+	e.replica, e.policy = b.replica, importPolicy{b.replica, c}
+	e.keys = linkKeys{files: c.Host.FS, dir: c.DataDir, replica: b.replica, log: c.Log}
+	e.standby.policy = e.policy
+	if c.Primary.Users == "yes" {
+		e.standby.users = acl.ImportAll
+	}
 	e.standby.primary, e.standby.replica, e.standby.log = c.StandbyOf, b.replica, c.Log
 	e.feeder = replication.NewFeeder(replication.FeederConfig{Node: node, Backlog: e.backlog, Freeze: b.freeze, Views: b.views})
 	e.follower = replication.NewFollower(replication.FollowerConfig{
-		Node: node, Changed: e.changed, Credentials: c.Primary.credentials,
+		Node: node, Changed: e.changed,
+		Credentials: func(l fsm.Link) (_ replication.Credentials, err error) {
+			l.Password, err = e.keys.open(l.Password)
+			if err != nil {
+				return replication.Credentials{}, err
+			}
+			return c.Primary.credentials(l)
+		},
 		Keys: func() int { return b.replica.Summary().KeyCount() },
 		Restore: func(ctx context.Context, f io.ReadSeeker, how string) error {
-			_, err := b.install(ctx, f, how)
+			_, err := b.install(ctx, f, func(data fsm.Access) (string, error) { return how, e.policy.checkSync(data) })
 			return err
 		},
 	})
+}
+
+// prepare returns a link that an operator has asked for as the log is to record it.
+func (e *external) prepare(ctx context.Context, l fsm.Link) (_ fsm.Link, err error) {
+	l.Users, err = e.policy.link(l.Users)
+	return l, err
 }
 
 // Feed implements server.Feeder.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/backup"
 	"github.com/trivetdb/trivet/node/internal/backend"
@@ -39,21 +40,32 @@ const (
 )
 
 // restore installs an operator's backup, and logs the outcome.
-func (b *backups) restore(ctx context.Context, f io.ReadSeeker, how string) (h backup.Header, err error) {
-	if h, err = b.install(ctx, f, how); err != nil {
+func (b *backups) restore(ctx context.Context, f io.ReadSeeker, how string, policy importPolicy, asked acl.Import) (done backend.Restored, err error) {
+	users := policy.grant(asked)
+	done.Header, err = b.install(ctx, f, func(data fsm.Access) (string, error) {
+		if how == restoreMerge { // it only adds keys
+			return how, nil
+		}
+		done.LeftOut = policy.leftOut(data, users)
+		return how + policy.suffix(users), policy.check(data, users)
+	})
+	if err != nil {
 		b.log.Warn("a backup was not restored", "err", err)
 	} else {
-		b.log.Info("restored a backup", "cluster", h.Cluster, "index", h.Index, "keys", h.Keys)
+		b.log.Info("restored a backup", "cluster", done.Cluster, "index", done.Index, "keys", done.Keys, "users_left_out", len(done.LeftOut))
 	}
-	return h, err
+	return done, err
 }
+
+// An admission returns the last argument of LOAD|BEGIN and LOAD|END for a backup with some users, or refuses it.
+type admission func(fsm.Access) (how string, err error)
 
 // install loads a backup on all nodes. It checks the whole file first, since what every node is to
 // load must be sound.
 //
 // The backup goes through the log, in parts. With Raft's own Restore the leader would have a state
 // that no other node has yet, and if it died then, it would differ from them for ever.
-func (b *backups) install(ctx context.Context, f io.ReadSeeker, how string) (backup.Header, error) {
+func (b *backups) install(ctx context.Context, f io.ReadSeeker, admit admission) (backup.Header, error) {
 	h, err := backup.Read(f)
 	if err != nil {
 		return h, err
@@ -81,8 +93,15 @@ func (b *backups) install(ctx context.Context, f io.ReadSeeker, how string) (bac
 	if _, err := f.Seek(at, io.SeekStart); err != nil {
 		return h, err
 	}
+	access, err := fsm.AccessOf(f)
+	if err != nil {
+		return h, fmt.Errorf("the backup cannot be read: %w", err)
+	}
+	if _, err := f.Seek(at, io.SeekStart); err != nil {
+		return h, err
+	}
 	id := rand.Text()
-	if err := b.load(ctx, f, id, how); err != nil {
+	if err := b.load(ctx, f, id, access, admit); err != nil {
 		b.loadStep(ctx, "LOAD|DROP", id) // otherwise the state drops the parts after ten minutes
 		return h, err
 	}
@@ -131,8 +150,15 @@ func (b *backups) awaitLevel(ctx context.Context, level uint64) error {
 
 // load sends a backup through the log. The nodes collect the parts, and replace their data only
 // with LOAD|END, in one entry. The ID tells this restore from others that run at the same time.
-func (b *backups) load(ctx context.Context, r io.Reader, id, how string) error {
-	if err := b.loadStep(ctx, "LOAD|BEGIN", id, how); err != nil {
+func (b *backups) load(ctx context.Context, r io.Reader, id string, access fsm.Access, admit admission) error {
+	step := func(name string) error { // the users may change while the parts are sent
+		how, err := admit(access)
+		if err != nil {
+			return err
+		}
+		return b.loadStep(ctx, name, id, how)
+	}
+	if err := step("LOAD|BEGIN"); err != nil {
 		return err
 	}
 	part := make([]byte, restorePart)
@@ -155,7 +181,7 @@ func (b *backups) load(ctx context.Context, r io.Reader, id, how string) error {
 			return err
 		}
 	}
-	return b.loadStep(ctx, "LOAD|END", id, how)
+	return step("LOAD|END")
 }
 
 // loadStep has one step of a restore applied. Steps are idempotent, so one whose outcome is unknown

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/node/internal/pressure"
 	"github.com/trivetdb/trivet/node/store/disk"
 )
@@ -104,7 +105,7 @@ func (b *backups) writeSave(path string, head []byte, view *fsm.Frozen) error {
 }
 
 // loadFrom restores what saveAs has stored, and reports whether there is such a name.
-func (b *backups) loadFrom(ctx context.Context, name string, merge bool) (bool, error) {
+func (b *backups) loadFrom(ctx context.Context, name string, merge bool, policy importPolicy) (bool, error) {
 	path, err := b.savedPath(name)
 	if err != nil {
 		return false, err
@@ -121,6 +122,6 @@ func (b *backups) loadFrom(ctx context.Context, name string, merge bool) (bool, 
 	if merge {
 		how = restoreMerge
 	}
-	_, err = b.restore(ctx, f, how)
+	_, err = b.restore(ctx, f, how, policy, acl.ImportNone)
 	return err == nil, err
 }

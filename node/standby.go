@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/node/internal/replica"
 	"github.com/trivetdb/trivet/node/internal/task"
 )
@@ -16,6 +17,8 @@ import (
 // would not be enough, since queues often are.
 type standbyFlag struct {
 	primary string // "" without the flag
+	users   acl.Import
+	policy  importPolicy
 	replica *replica.Replica
 	log     *slog.Logger
 	settled atomic.Bool
@@ -46,7 +49,7 @@ func (f *standbyFlag) ask(ctx context.Context) bool {
 	if !f.pending() {
 		return true
 	}
-	_, err := f.replica.Do(ctx, "LINK|FOLLOW", f.primary, "", "", "", fsm.FollowIfNew)
+	_, err := f.replica.Do(ctx, "LINK|FOLLOW", f.primary, "", "", "", fsm.FollowIfNew+f.policy.suffix(f.policy.grant(f.users)))
 	if err == nil {
 		_, err = f.replica.CatchUp(ctx, false)
 	}

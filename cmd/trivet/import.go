@@ -15,6 +15,7 @@ import (
 	"github.com/trivetdb/trivet/cmd/trivet/internal/input"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/move"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/usage"
+	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/node/textfile"
 )
 
@@ -39,15 +40,24 @@ status is 1.
 
 With --follow, the cluster becomes a read-only replica of the server, which may
 be another trivet cluster, and keeps applying its writes. The command returns
-once the cluster has caught up. Finish with "trivet cutover".`,
+once the cluster has caught up. Finish with "trivet cutover". The cluster keeps
+its own users, unless you pass --users.`,
 		Args: cobra.ExactArgs(1),
 	}
 	options := addDryRunFlag(cmd)
+	choice := addUsersFlags(cmd, "the cluster that --follow follows")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		users, err := choice()
+		if err != nil {
+			return err
+		}
+		if !follow && users != acl.ImportUnasked {
+			return usage.Errorf("--users and --skip-users require --follow; an import without it changes no user")
+		}
 		if !follow {
 			return importOnce(cmd, c, other, args[0], replace, options())
 		}
-		f := &move.Follow{Primary: other, Replace: replace, Out: cmd.OutOrStdout()}
+		f := &move.Follow{Primary: other, Replace: replace, Users: users, Out: cmd.OutOrStdout()}
 		if err := parseOther(f.Primary, args[0]); err != nil {
 			return err
 		}

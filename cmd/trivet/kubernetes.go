@@ -54,22 +54,28 @@ repeatedly; it skips steps that are already done.`,
 }
 
 func restoreOnceCommand(c *admin.Client) *cobra.Command {
-	return &cobra.Command{
+	cmd := &cobra.Command{
 		Use:   "restore STATEFULSET FILE | s3://bucket/key",
 		Short: "Restore a backup into a new cluster, once",
 		Long: `Restore a backup into a StatefulSet's cluster, like "trivet restore", and record
 it in an annotation. If the annotation already names this backup, nothing
 happens, so GitOps tools can run the command on every sync.`,
 		Args: cobra.ExactArgs(2),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			api, err := kubernetes.InPod(kubernetes.Directory)
-			if err != nil {
-				return err
-			}
-			r := &helmhook.Release{Name: args[0], API: api, Cluster: *c, Out: cmd.OutOrStdout()}
-			return r.RestoreOnce(cmd.Context(), args[1])
-		},
 	}
+	choice := addUsersFlags(cmd, "the backup")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		users, err := choice()
+		if err != nil {
+			return err
+		}
+		api, err := kubernetes.InPod(kubernetes.Directory)
+		if err != nil {
+			return err
+		}
+		r := &helmhook.Release{Name: args[0], API: api, Cluster: *c, Out: cmd.OutOrStdout()}
+		return r.RestoreOnce(cmd.Context(), args[1], users)
+	}
+	return cmd
 }
 
 func preStopCommand(c *admin.Client) *cobra.Command {

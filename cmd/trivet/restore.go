@@ -21,6 +21,7 @@ import (
 	"github.com/trivetdb/trivet/cmd/trivet/internal/jobs"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/move"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/usage"
+	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/node/backup"
 	"github.com/trivetdb/trivet/node/queues"
 )
@@ -30,6 +31,7 @@ type restoring struct {
 	cmd                 *cobra.Command
 	client              admin.Client
 	options             func() change.Options
+	users               func() (acl.Import, error)
 	part                queues.Restore
 	at, output, workDir string
 	until               string
@@ -41,10 +43,11 @@ type restoring struct {
 func restoreCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "restore FILE | DIRECTORY/ | - | s3://bucket/key", Short: "Restore a queue or everything, from a backup or an archive",
-		Long: `Restore a backup's keys, users, settings and functions to every node of a
+		Long: `Restore a backup's keys, settings and functions to every node of a
 running cluster. If the cluster already has keys, the restore is refused unless
 you pass --force, which replaces all of them. Nothing changes until the whole
-backup has been received and verified.
+backup has been received and verified. The cluster keeps its users, unless you
+pass --users.
 
 Given the directory of an archive, list what it can restore, or with --at restore
 one moment. With --queue, --db or --match, only add what is missing of that to the
@@ -52,7 +55,7 @@ cluster, and leave everything else as it is.`,
 		Example: "  trivet restore all.backup\n  trivet restore /archive/\n  trivet restore /archive/ --at '10m ago' --queue bull:mail",
 		Args:    cobra.ExactArgs(1),
 	}
-	r := &restoring{cmd: cmd, began: time.Now(), options: addDryRunFlag(cmd)}
+	r := &restoring{cmd: cmd, began: time.Now(), options: addDryRunFlag(cmd), users: addUsersFlags(cmd, "the backup")}
 	cmd.RunE = func(_ *cobra.Command, args []string) error { return explainWork(r.run(args[0])) }
 	addConnectionFlags(cmd, &r.client)
 	flags := cmd.Flags()
@@ -99,6 +102,8 @@ func (r *restoring) checkFlags() error {
 	switch {
 	case r.partial() && r.given("force", "output"):
 		return usage.Errorf("--queue, --db and --match add to the running cluster and replace nothing; leave out --force and --output")
+	case r.given("users", "skip-users") && (r.partial() || r.given("output")):
+		return usage.Errorf("--users and --skip-users are for a restore of everything; --queue, --db, --match and --output change no user")
 	case r.given("queue") && r.given("match"):
 		return usage.Errorf("use either --queue or --match")
 	case r.given("match") && r.part.Match == "", r.given("at") && r.at == "", slices.Contains(r.part.Queues, ""):
@@ -112,7 +117,8 @@ func (r *restoring) checkFlags() error {
 	case r.partial() && (r.part.DB < 0 || r.part.DB >= jobs.Databases):
 		return usage.Errorf("db %d: use 0 to %d", r.part.DB, jobs.Databases-1)
 	}
-	return nil
+	_, err := r.users()
+	return err
 }
 
 func (r *restoring) run(path string) error {
@@ -230,7 +236,8 @@ func warnIfStale(cmd *cobra.Command, age, usual time.Duration) {
 }
 
 func (r *restoring) replaceAll(in io.Reader) error {
-	all := &move.Restore{Client: &r.client, Force: r.force, Final: r.yes, Preview: r.options().DryRun}
+	users, _ := r.users() // checkFlags has checked it
+	all := &move.Restore{Client: &r.client, Users: users, Force: r.force, Final: r.yes, Preview: r.options().DryRun}
 	if err := all.Read(in); err != nil {
 		return err
 	}

@@ -3,6 +3,7 @@ package link
 import (
 	"slices"
 
+	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/commands/keys"
 	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
@@ -41,7 +42,8 @@ var (
 // linkFollow takes an address, a user, a password, whether to use TLS, and a condition. A link that was
 // stopped begins with a full sync, since it would stop at the same place again.
 func linkFollow(tx *exec.Tx, args [][]byte) resp.Value {
-	s, l, condition := tx.Store(), &tx.Store().Link, string(args[5])
+	s, l := tx.Store(), &tx.Store().Link
+	condition, users := cutImport(tx, args[5])
 	switch {
 	case !tx.Has(level.Replication) || len(args[1]) == 0:
 		return errs.Syntax
@@ -57,7 +59,8 @@ func linkFollow(tx *exec.Tx, args [][]byte) resp.Value {
 	if tx.Has(level.LinkSource) {
 		rememberSource(l, string(args[1]), condition, s.Keys.Count() == 0)
 	}
-	if l.State == replication.LinkStopped {
+	needsUsers := l.Addr != "" && users > max(l.Users, acl.ImportNone) // only a full sync brings them
+	if l.State == replication.LinkStopped || needsUsers {
 		l.Position = replication.Position{}
 	}
 	if l.Addr == "" {
@@ -65,7 +68,7 @@ func linkFollow(tx *exec.Tx, args [][]byte) resp.Value {
 		s.Recorder.HandOver()
 	}
 	l.Addr, l.User, l.Password, l.TLS = string(args[1]), string(args[2]), string(args[3]), string(args[4]) == "1"
-	l.Session, l.State, l.Detail = l.Session+1, replication.LinkConnecting, ""
+	l.Session, l.State, l.Detail, l.Users = l.Session+1, replication.LinkConnecting, "", users
 	return resp.OK
 }
 

@@ -289,6 +289,9 @@ func (p *playback) repeat(args [][]byte) resp.Value {
 		command = slices.Concat(command[:1], settings.Shared(command[1:]))
 	}
 	tx.NoExpiry, tx.Rand, tx.Woken = string(args[0]) == "1", exec.NewPRNG(random), true
+	if strings.HasPrefix(c.Name, "ACL|") && tx.Has(level.OwnUsers) {
+		return p.changeUsers(c, command)
+	}
 	return p.run(c, command)
 }
 

@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -20,6 +21,7 @@ type Link struct {
 	Addr           string // "" if the cluster follows none
 	User, Password string // "" leaves them to the leader's flags
 	TLS            bool
+	Users          acl.Import // which of the primary's it takes; all if it began below level 6
 
 	// Session counts the connections that leaders have opened, and the changes by operators. It is 0 in a
 	// cluster that has never followed a primary.
@@ -59,6 +61,8 @@ const (
 	linkLoading
 	linkMayReplace // this one and the next from level 5 on
 	linkSource     // a Source follows the flags
+	linkUsers      // two bits, from level 6 on: acl.ImportAll minus Users
+	_
 	linkFlagsEnd
 )
 
@@ -73,6 +77,9 @@ func EncodeLink(e *value.Encoder, l *Link) {
 		if set {
 			flags |= 1 << i
 		}
+	}
+	if l.Addr != "" {
+		flags |= int64(acl.ImportAll-l.Users) * linkUsers
 	}
 	for _, n := range []int64{l.Session, int64(l.DB), l.AsOf, flags} {
 		e.Uvarint(uint64(n))
@@ -91,6 +98,7 @@ func DecodeLink(d *value.Decoder, into *Link, at uint64) {
 		l.Source = Source{d.String(), decodePosition(d)}
 	}
 	if into.Session != 0 || !level.Replication.On(at) || session == 0 || max(session, asOf) > MaxOffset || db >= keyspace.Databases || flags >= linkFlagsEnd ||
+		flags >= linkUsers && (l.Addr == "" || !level.OwnUsers.On(at)) ||
 		flags >= linkMayReplace && !level.LinkSource.On(at) || (flags&linkSource != 0) == (l.Source == Source{}) {
 		d.Fail("invalid record of the primary")
 		return
@@ -98,5 +106,8 @@ func DecodeLink(d *value.Decoder, into *Link, at uint64) {
 	l.Session, l.DB, l.AsOf = int64(session), int(db), int64(asOf)
 	l.TLS, l.Standby, l.Loading = flags&linkTLS != 0, flags&linkStandby != 0, flags&linkLoading != 0
 	l.MayReplace = flags&linkMayReplace != 0
+	if l.Addr != "" {
+		l.Users = acl.ImportAll - acl.Import(flags/linkUsers)
+	}
 	*into = l
 }

@@ -137,10 +137,13 @@ type Operator interface {
 	// Scratch returns an empty file in the data directory that is deleted when it is closed.
 	Scratch() (*os.File, error)
 
-	// Restore replaces the state of all nodes by a backup, after checking all of it. If there
-	// are keys already, it is refused without force. Clients may write meanwhile; what they
+	// RestoreBackup replaces the state of all nodes by a backup, after checking all of it. If there
+	// are keys already, it is refused without Force. Clients may write meanwhile; what they
 	// write before the end is replaced, too.
-	Restore(ctx context.Context, f io.ReadSeeker, force bool) (backup.Header, error)
+	RestoreBackup(ctx context.Context, f io.ReadSeeker, o RestoreOptions) (Restored, error)
+
+	// PrepareLink returns a link that an operator has asked for as the log is to record it.
+	PrepareLink(ctx context.Context, l fsm.Link) (fsm.Link, error)
 
 	// SaveAs stores a backup under a name in this node's data directory. The error says what
 	// is wrong with a name.

@@ -9,10 +9,12 @@ import (
 	"fmt"
 	"io"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/trivetdb/trivet/cmd/trivet/internal/display"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/input"
+	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/node/backup"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -102,23 +104,30 @@ func restoreTimeout(size int64) time.Duration {
 }
 
 // Restore sends a backup to a node, which loads it into the whole cluster. A cluster that has keys
-// refuses unless force is set. Restore returns the backup's log index and its number of keys.
-func (c *Client) Restore(ctx context.Context, in io.Reader, force bool) (index, keys string, err error) {
+// refuses unless force is set.
+func (c *Client) Restore(ctx context.Context, in io.Reader, force bool, users acl.Import) (Restored, error) {
 	file, err := input.CheckBackup(in)
 	if err != nil {
-		return "", "", err
+		return Restored{}, err
 	}
 	s, err := c.openStream(ctx)
 	if err != nil {
-		return "", "", err
+		return Restored{}, err
 	}
 	defer s.close()
 	begin := []string{"RAFT", "RESTORE", "BEGIN"}
 	if force {
 		begin = append(begin, "FORCE")
 	}
-	if _, err := s.call(idleTimeout, begin...); err != nil {
-		return "", "", err
+	_, err = s.call(idleTimeout, append(begin, UsersOption(users)...)...)
+	if err != nil && strings.HasSuffix(err.Error(), "syntax error") { // the node is of an earlier release
+		if users != acl.ImportAll {
+			return Restored{}, errors.New("this node always replaces its users with the backup's, even a configured password: upgrade it, or add --users")
+		}
+		_, err = s.call(idleTimeout, begin...)
+	}
+	if err != nil {
+		return Restored{}, err
 	}
 	p := display.NewProgress("restore")
 	defer p.Done()
@@ -127,7 +136,7 @@ func (c *Client) Restore(ctx context.Context, in io.Reader, force bool) (index, 
 		n, err := io.ReadFull(file, part)
 		if n > 0 {
 			if _, err := s.call(idleTimeout, "RAFT", "RESTORE", "DATA", string(part[:n])); err != nil {
-				return "", "", err
+				return Restored{}, err
 			}
 			p.Add(n)
 			size += int64(n)
@@ -136,18 +145,18 @@ func (c *Client) Restore(ctx context.Context, in io.Reader, force bool) (index, 
 			break
 		}
 		if err != nil {
-			return "", "", err
+			return Restored{}, err
 		}
 	}
 	reply, err := s.call(restoreTimeout(size), "RAFT", "RESTORE", "END")
 	if err != nil && !errors.As(err, new(replyError)) {
-		return "", "", fmt.Errorf("the backup was sent, and may or may not be restored; see trivet status: %w", err)
+		return Restored{}, fmt.Errorf("the backup was sent, and may or may not be restored; see trivet status: %w", err)
 	} else if err != nil {
-		return "", "", err
+		return Restored{}, explainUsers(err, users)
 	}
 	end := texts(reply)
-	if len(end) != 2 {
-		return "", "", fmt.Errorf("unexpected reply from the node: %q", end)
+	if len(end) < 2 {
+		return Restored{}, fmt.Errorf("unexpected reply from the node: %q", end)
 	}
-	return end[0], end[1], nil
+	return Restored{end[0], end[1], end[2:], users}, nil
 }

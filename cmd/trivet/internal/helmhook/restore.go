@@ -3,11 +3,14 @@ package helmhook
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
 
+	"github.com/trivetdb/trivet/cmd/trivet/internal/admin"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/backupstore"
+	"github.com/trivetdb/trivet/fsm/acl"
 )
 
 // restoredAnnotation names the backup that was restored. It is on the StatefulSet and on the data
@@ -16,7 +19,7 @@ import (
 const restoredAnnotation = "trivet.dev/restored"
 
 // RestoreOnce restores the backup at source, unless it was restored into this cluster before.
-func (r *Release) RestoreOnce(ctx context.Context, source string) error {
+func (r *Release) RestoreOnce(ctx context.Context, source string, users acl.Import) error {
 	set, err := r.statefulSetWithRetry(ctx)
 	if err == nil && set == nil {
 		err = fmt.Errorf("there is no StatefulSet %s", r.Name)
@@ -30,7 +33,7 @@ func (r *Release) RestoreOnce(ctx context.Context, source string) error {
 	}
 	if done {
 		r.logf("%s was already restored: nothing to do", source)
-	} else if err := r.restore(ctx, source); err != nil {
+	} else if err := r.restore(ctx, source, users); err != nil {
 		return err
 	}
 	if err := r.annotate(ctx, appsAPI, "statefulsets", r.Name, map[string]string{restoredAnnotation: source}); err != nil {
@@ -39,17 +42,23 @@ func (r *Release) RestoreOnce(ctx context.Context, source string) error {
 	return r.markClaimsRestored(ctx, set, source)
 }
 
-func (r *Release) restore(ctx context.Context, source string) error {
+func (r *Release) restore(ctx context.Context, source string, users acl.Import) error {
 	in, err := backupstore.Open(ctx, source, strings.NewReader(""))
 	if err != nil {
 		return err
 	}
 	defer in.Close()
-	index, keys, err := r.Cluster.Restore(ctx, in, false)
-	if err == nil {
-		r.logf("restored %s keys from a backup taken at index %s", cmp.Or(keys, "0"), index)
+	done, err := r.Cluster.Restore(ctx, in, false, users)
+	if errors.Is(err, admin.ErrExposes) {
+		return fmt.Errorf("%w; in the chart, set auth.enabled or restore.users", err)
+	} else if err != nil {
+		return err
 	}
-	return err
+	r.logf("restored %s keys from a backup taken at index %s", cmp.Or(done.Keys, "0"), done.Index)
+	if note := done.Note(); note != "" {
+		r.logf("%s", note)
+	}
+	return nil
 }
 
 func (r *Release) wasRestored(ctx context.Context, set *statefulSet, source string) (bool, error) {

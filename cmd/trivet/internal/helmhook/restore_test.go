@@ -4,6 +4,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/test/cluster"
 	"github.com/trivetdb/trivet/test/kubeapi"
 )
@@ -37,7 +38,7 @@ func TestRestoreOnce(t *testing.T) {
 	}
 	newSet()
 	newVolume()
-	if err := r.RestoreOnce(t.Context(), file); err == nil {
+	if err := r.RestoreOnce(t.Context(), file, acl.ImportUnasked); err == nil {
 		t.Error("a cluster with keys was filled")
 	}
 	for _, step := range []struct {
@@ -63,7 +64,7 @@ func TestRestoreOnce(t *testing.T) {
 			t.Fatal(err)
 		}
 		step.change()
-		if err := r.RestoreOnce(t.Context(), file); err != nil {
+		if err := r.RestoreOnce(t.Context(), file, acl.ImportUnasked); err != nil {
 			t.Fatalf("%s: %v", step.name, err)
 		}
 		if restored := client.Get(t.Context(), "k").Val() == "v"; restored != step.restores {

@@ -13,6 +13,7 @@ import (
 	"github.com/trivetdb/trivet/cmd/trivet/internal/change"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/display"
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/server"
 )
@@ -51,6 +52,7 @@ func followCommand(addr string, login credentials) []any {
 type Follow struct {
 	Primary *admin.Client
 	Replace bool
+	Users   acl.Import
 	Out     io.Writer // gets the progress
 
 	cluster *Side
@@ -87,13 +89,7 @@ func (f *Follow) Look(ctx context.Context, cluster *Side) (*change.Plan, error) 
 	if level := f.cluster.level(); level > 0 && !fsm.FeatureLinkSource.On(level) {
 		p.warn("Below level %d the link takes any full sync, even from a primary that has lost its data: see docs/upgrading.md.", fsm.FeatureLinkSource.Level())
 	}
-	if f.source.trivet && !f.cluster.follows {
-		var theirs map[string]user
-		if f.direct != nil {
-			theirs, _ = f.direct.users(ctx) // then all are named
-		}
-		p.weighUsers(ctx, f.cluster, theirs, "the primary")
-	}
+	condition = append(condition, f.planUsers(ctx)...)
 	var all steps
 	all.add(f.cluster, "become a read-only replica of "+addr, func(ctx context.Context) error {
 		err := f.cluster.do(ctx, append(followCommand(addr, login), condition...)...)

@@ -13,6 +13,7 @@ import (
 	"github.com/trivetdb/trivet/cmd/trivet/internal/change"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/input"
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/backup"
 )
@@ -21,6 +22,7 @@ import (
 type Restore struct {
 	Client  *admin.Client
 	Force   bool
+	Users   acl.Import
 	Final   bool // also replace data that the cluster's archive lacks
 	Preview bool // read the whole backup here, which the nodes otherwise do
 
@@ -50,27 +52,37 @@ func (r *Restore) Look(ctx context.Context, cluster *Side) (*change.Plan, error)
 	}
 	p.Found = append(p.Found, fmt.Sprintf("a backup of cluster %.12s from %s, index %d, %s", h.Cluster, h.Time.Format(time.RFC3339), h.Index, count(h.Keys, "key")))
 	p.found(cluster.facts)
-	p.Steps = append(p.Steps, fmt.Sprintf("%v: replace all keys, users, settings and function libraries by those of the backup", cluster))
+	p.Steps = append(p.Steps, fmt.Sprintf("%v: replace all keys, settings and function libraries by those of the backup", cluster))
 	if err := r.weighData(ctx, cluster, p); err != nil {
 		return nil, err
 	}
 	if r.Preview {
-		p.object(checkState(r.state, cluster.facts))
+		var start bytes.Buffer
+		if access, err := fsm.AccessOf(io.TeeReader(r.state, &start)); err == nil { // checkState meets the same error
+			p.previewUsers(ctx, cluster, access.Users, r.Users)
+		}
+		p.object(checkState(io.MultiReader(&start, r.state), cluster.facts))
 	}
-	var result string
+	var done admin.Restored
 	p.Act = func(ctx context.Context) error {
-		index, keys, err := r.Client.Restore(ctx, io.MultiReader(&r.head, r.state), r.Force)
-		result = fmt.Sprintf("restored %s keys from a backup taken at index %s", keys, index)
+		var err error
+		done, err = r.Client.Restore(ctx, io.MultiReader(&r.head, r.state), r.Force, r.Users)
 		switch {
 		case spec.ErrorID("restore-libraries").Matches(err):
 			return change.Refuse(errors.New("the cluster has function libraries that the backup lacks: add --force to delete them"))
 		case spec.ErrorID("restore-has-keys").Matches(err):
 			return change.Refuse(errRestoreKeys)
+		case errors.Is(err, admin.ErrExposes), spec.ErrorID("users-level").Matches(err):
+			return change.Refuse(err)
 		}
 		return err
 	}
 	// The node answers once the log has applied the restore. This user may not exist any more to look again.
-	p.Checks = append(p.Checks, func(context.Context) (string, error) { return result, nil })
+	p.Checks = append(p.Checks,
+		func(context.Context) (string, error) {
+			return fmt.Sprintf("restored %s keys from a backup taken at index %s", done.Keys, done.Index), nil
+		},
+		func(context.Context) (string, error) { return done.Note(), nil })
 	return &p.Plan, nil
 }
 
@@ -85,7 +97,9 @@ func (r *Restore) weighData(ctx context.Context, cluster *Side, p *plan) error {
 	if len(has.libraries) > 0 {
 		p.Losses = append(p.Losses, fmt.Sprintf("%v: the function libraries %s, unless the backup has them; that needs --force", cluster, quoteAll(has.libraries)))
 	}
-	p.weighUsers(ctx, cluster, nil, "the backup")
+	if r.Users == acl.ImportAll {
+		p.weighUsers(ctx, cluster, nil, "the backup")
+	}
 	if cluster.id != "" { // its stream is on, so a replica has been there lately
 		p.Losses = append(p.Losses, "the present data of the cluster's standbys and replicas, which copy the restore")
 	}

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/trivetdb/trivet/cmd/trivet/internal/admin"
+	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/node/server"
 )
@@ -41,6 +43,7 @@ func (s *Side) users(ctx context.Context) (map[string]user, error) {
 // weighUsers notes the users that a cluster loses when it takes those of a source, which is known to have some.
 // It cannot be a refusal, since nothing tells which of them a users file brings back.
 func (p *plan) weighUsers(ctx context.Context, cluster *Side, known map[string]user, source string) {
+	p.Steps = append(p.Steps, fmt.Sprintf("%v: replace the users by those of %s", cluster, source))
 	ours, _ := cluster.users(ctx) // the next step meets the same error
 	if len(ours) > 1 || len(ours) == 1 && !ours[acl.Default].open() {
 		p.warn("Passwords that were set with ACL SETUSER become those of %s: newer ones stop working, and revoked ones may work again.", source)
@@ -50,6 +53,69 @@ func (p *plan) weighUsers(ctx context.Context, cluster *Side, known map[string]u
 		what := fmt.Sprintf("the users %s, unless %s or a users file has them", quoteAll(slices.Sorted(maps.Keys(ours))), source)
 		p.Losses = append(p.Losses, fmt.Sprintf("%v: %s", cluster, what))
 		p.warn("This deletes %s.", what)
+	}
+}
+
+// previewUsers tells a dry run what the nodes will decide about the users of a backup.
+func (p *plan) previewUsers(ctx context.Context, cluster *Side, theirs *acl.Users, choice acl.Import) {
+	if choice == acl.ImportAll {
+		return
+	}
+	ours, _ := cluster.users(ctx) // then all are named
+	var lacking []string
+	guarded := !theirs.Get(acl.Default).Open()
+	for _, name := range theirs.Names() {
+		if name != acl.Default && ours[name] == nil {
+			lacking, guarded = append(lacking, name), guarded || !theirs.Get(name).Open()
+		}
+	}
+	if len(lacking) > 0 {
+		p.warn("The cluster keeps its own users, and lacks the backup's %s. To take them, add --users.", quoteAll(lacking))
+	}
+	if guarded && choice == acl.ImportUnasked && ours[acl.Default].open() {
+		p.object(admin.ErrExposes)
+	}
+}
+
+// planUsers returns the words that tell the cluster which of the primary's users to take.
+func (f *Follow) planUsers(ctx context.Context) (option []any) {
+	p, cluster := &f.plan, f.cluster
+	var theirs map[string]user
+	if f.direct != nil {
+		theirs, _ = f.direct.users(ctx) // then none are known
+	}
+	mayChoose := fsm.FeatureOwnUsers.On(cluster.level())
+	switch {
+	case !f.source.trivet && f.Users == acl.ImportAll:
+		p.object(errors.New("a Redis does not send its users to replicas: leave out --users, since trivet cutover copies them"))
+	case !f.source.trivet, cluster.follows && f.Users == acl.ImportUnasked:
+		return nil
+	case f.Users == acl.ImportAll:
+		p.weighUsers(ctx, cluster, theirs, "the primary")
+	case !mayChoose:
+		p.object(fmt.Errorf("below level %d a standby always takes its primary's users: upgrade the cluster, or add --users", fsm.FeatureOwnUsers.Level()))
+	default:
+		f.leaveUsers(ctx, theirs)
+	}
+	if !mayChoose || f.Users == acl.ImportUnasked {
+		return nil
+	}
+	words := admin.UsersOption(f.Users)
+	return []any{words[0], words[1]}
+}
+
+// leaveUsers notes what a standby with its own users lacks.
+func (f *Follow) leaveUsers(ctx context.Context, theirs map[string]user) {
+	ours, _ := f.cluster.users(ctx) // the nodes check again
+	maps.DeleteFunc(theirs, func(name string, _ user) bool { return ours[name] != nil })
+	lacks := ""
+	if len(theirs) > 0 {
+		lacks = ", and lacks the primary's " + quoteAll(slices.Sorted(maps.Keys(theirs)))
+	}
+	f.plan.warn("The cluster keeps its own users%s. To follow the primary's users too, add --users.", lacks)
+	guarded := slices.ContainsFunc(slices.Collect(maps.Values(theirs)), func(u user) bool { return !u.open() })
+	if guarded && f.Users == acl.ImportUnasked && ours[acl.Default].open() {
+		f.plan.object(admin.ErrExposes)
 	}
 }
 
@@ -93,11 +159,9 @@ func (s *Side) usersAtWork(ctx context.Context) map[string]bool {
 }
 
 // planUsers brings along the users and settings that a cluster lacks. It changes none that is there. A standby
-// has its primary's already.
+// has its primary's settings already, and a default user of its own.
 func (c *Cutover) planUsers(ctx context.Context) error {
-	if c.from.trivet && c.to.trivet {
-		return nil
-	}
+	standby := c.from.trivet && c.to.trivet
 	old, err := c.from.users(ctx)
 	present, errPresent := c.to.users(ctx)
 	if err = errors.Join(err, errPresent); err != nil {
@@ -115,6 +179,7 @@ func (c *Cutover) planUsers(ctx context.Context) error {
 	for _, name := range slices.Sorted(maps.Keys(old)) {
 		switch u, there := old[name], present[name]; {
 		case present == nil || !u.on() || strings.HasPrefix(name, replicaUser) || there.admits(u):
+		case standby && name == acl.Default:
 		case there != nil: // whoever has given a cluster a password knows that clients need it
 			c.leaveUser(name, "it has another password there, or is off", atWork[name] && (name != acl.Default || c.to.trivet && !u.open()))
 		case !c.to.trivet:
@@ -122,6 +187,9 @@ func (c *Cutover) planUsers(ctx context.Context) error {
 		default:
 			c.copyUser(ctx, name, u, present[acl.Default].open())
 		}
+	}
+	if standby {
+		return nil
 	}
 	return c.planSettings(ctx)
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/internal/backend"
 	"github.com/trivetdb/trivet/node/internal/pressure"
@@ -100,10 +101,11 @@ func (c *chunks) Write(p []byte) (int, error) {
 
 // An incoming is a backup that a client sends in parts.
 type incoming struct {
-	file   *os.File
-	force  bool
-	size   uint64 // bytes received
-	synced uint64 // bytes at the last sync
+	file    *os.File
+	options backend.RestoreOptions
+	lists   bool   // the client has said USERS, so it expects those that were left out
+	size    uint64 // bytes received
+	synced  uint64 // bytes at the last sync
 }
 
 // restoreStep is how many bytes of a backup are written between syncs and checks of the free space.
@@ -132,17 +134,36 @@ var (
 	errRestoreTwo  = spec.ErrorID("restore-begun").Reply()
 )
 
-// raftRestore takes BEGIN [FORCE], any number of DATA with bytes, and END. Nothing changes
+// imports are the words that may follow USERS.
+var imports = map[string]acl.Import{"all": acl.ImportAll, "none": acl.ImportNone, "unasked": acl.ImportUnasked}
+
+// parseBegin reads the options of BEGIN.
+func parseBegin(words [][]byte) (in *incoming, ok bool) {
+	in = &incoming{}
+	if len(words) > 0 && resp.Is(words[0], "FORCE") {
+		in.options.Force, words = true, words[1:]
+	}
+	if len(words) == 2 && resp.Is(words[0], "USERS") {
+		in.options.Users, in.lists = imports[strings.ToLower(string(words[1]))]
+	}
+	return in, len(words) == 0 || in.lists
+}
+
+// raftRestore takes BEGIN with its options, any number of DATA with bytes, and END. Nothing changes
 // before END.
 func raftRestore(s *Session, args [][]byte) resp.Value {
-	switch force := len(args) == 4 && resp.Is(args[3], "FORCE"); {
-	case resp.Is(args[2], "BEGIN") && (len(args) == 3 || force):
+	switch {
+	case resp.Is(args[2], "BEGIN"):
+		in, ok := parseBegin(args[3:])
+		if !ok {
+			return reply.Syntax
+		}
 		if s.incoming != nil {
 			return errRestoreTwo
 		}
 		file, err := s.Backend.Scratch()
 		if err == nil {
-			s.incoming = &incoming{file: file, force: force}
+			in.file, s.incoming = file, in
 		}
 		return reply.Done(err)
 	case resp.Is(args[2], "DATA") && len(args) == 4:
@@ -164,20 +185,26 @@ func raftRestore(s *Session, args [][]byte) resp.Value {
 	return reply.Syntax
 }
 
-// restore replies with the log index and the number of keys of the backup.
+// restore replies with the log index and the number of keys of the backup, and may add the users that were left out.
 func (s *Session) restore() resp.Value {
 	file := s.incoming.file
 	if _, err := file.Seek(0, io.SeekStart); err != nil {
 		return reply.Done(err)
 	}
-	h, err := s.Backend.Restore(s.ctx, backend.Spooled{File: file}, s.incoming.force)
+	h, err := s.Backend.RestoreBackup(s.ctx, backend.Spooled{File: file}, s.incoming.options)
 	if errors.Is(err, backend.ErrNoLeader) {
 		return reply.Loading(s.Backend)
 	}
 	if err != nil {
 		return reply.Done(err)
 	}
-	return resp.List(resp.Int(int64(h.Index)), resp.Int(int64(h.Keys)))
+	summary := []resp.Value{resp.Int(int64(h.Index)), resp.Int(int64(h.Keys))}
+	if s.incoming.lists {
+		for _, name := range h.LeftOut {
+			summary = append(summary, resp.Str(name))
+		}
+	}
+	return resp.List(summary...)
 }
 
 // Close drops an unfinished restore.

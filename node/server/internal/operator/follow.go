@@ -39,6 +39,8 @@ func raftFollow(s *Session, args [][]byte) resp.Value {
 			l.User, l.Password, rest = string(rest[1]), string(rest[2]), rest[2:]
 		case resp.Is(rest[0], "TLS"):
 			l.TLS = true
+		case resp.Is(rest[0], "USERS") && len(rest) > 1 && (resp.Is(rest[1], "ALL") || resp.Is(rest[1], "NONE")):
+			l.Users, rest = imports[strings.ToLower(string(rest[1]))], rest[1:]
 		case resp.Is(rest[0], "IFEMPTY"):
 			condition = fsm.FollowIfEmpty
 		case resp.Is(rest[0], "NOREPLACE") && backend.Reached(s.ctx, s.Backend, fsm.FeatureLinkSource.Level()):
@@ -87,11 +89,18 @@ func (s *Session) follow(l fsm.Link, condition string) resp.Value {
 	if fail := checkLink(l); fail.IsError() {
 		return fail
 	}
+	if fail := s.replicates(); fail.IsError() {
+		return fail
+	}
+	l, err := s.Backend.PrepareLink(s.ctx, l)
+	if err != nil {
+		return reply.Done(err)
+	}
 	secure := ""
 	if l.TLS {
 		secure = "1"
 	}
-	return s.changeLink("LINK|FOLLOW", l.Addr, l.User, l.Password, secure, condition)
+	return s.changeLink("LINK|FOLLOW", l.Addr, l.User, l.Password, secure, condition+l.Users.Suffix())
 }
 
 func raftUnfollow(s *Session, args [][]byte) resp.Value {
