@@ -20,9 +20,10 @@ import (
 // before the log is checked and the snapshot loaded, so that a slow start is not taken for a dead
 // node.
 type site struct {
-	cfg  *Config
-	web  *web.Server
-	node atomic.Pointer[attached] // nil until Open is done
+	cfg     *Config
+	web     *web.Server
+	scrapes *scrapes
+	node    atomic.Pointer[attached] // nil until Open is done
 }
 
 type attached struct {
@@ -31,12 +32,12 @@ type attached struct {
 }
 
 // openSite begins to serve, until the lifecycle unwinds.
-func openSite(c *Config, l listeners, registry prometheus.Gatherer, life *lifecycle) *site {
-	s := &site{cfg: c}
+func openSite(c *Config, l listeners, registry *prometheus.Registry, life *lifecycle) *site {
+	s := &site{cfg: c, scrapes: newScrapes(c, registry)}
 	pages := console.New(console.Options{Name: c.Name, TLS: c.files.clients != nil, Log: c.Log, Connect: s.connect, Refusals: s.refusals})
 	s.web = web.New(web.Options{
 		Home: pages.Page(), More: pages.Register,
-		Ready: s.conditions, Status: s.status, Look: s.look, Profile: s.mayProfile, Gatherer: registry, Log: c.Log, Hosts: s.hosts(),
+		Ready: s.conditions, Status: s.status, Look: s.look, Profile: s.mayProfile, Gatherer: registry, Scrape: s.scrape, Log: c.Log, Hosts: s.hosts(),
 	})
 	serve := func(name string, w *web.Server, l net.Listener, stop func()) {
 		var serving sync.WaitGroup
@@ -102,6 +103,11 @@ func (s *site) look(from net.Addr, user, password string, given bool) web.Access
 		return n.front.Look(from, user, password, given)
 	}
 	return web.Granted
+}
+
+// scrape returns the metrics that somebody may see.
+func (s *site) scrape(from net.Addr, user, password string, given bool) (prometheus.Gatherer, web.Access) {
+	return s.scrapes.view(s.node.Load(), from, user, password, given)
 }
 
 // mayProfile reports whether somebody may take profiles. Nobody may before the users are loaded.

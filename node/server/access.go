@@ -274,8 +274,18 @@ func (s *Server) MayProfile(from net.Addr, user, password string, given bool) we
 	return s.httpAccess("/debug/pprof/", "BACKUP", from, user, password, given)
 }
 
-// httpAccess decides a request for a path that needs the permission of a subcommand of RAFT.
-func (s *Server) httpAccess(path, subcommand string, from net.Addr, user, password string, given bool) web.Access {
+// Scraper returns the user whose queues a request for the metrics may see, or nil. A node that does not know the users yet
+// does not call a password wrong, so that it can still be monitored.
+func (s *Server) Scraper(from net.Addr, user, password string, given bool) (_ *acl.User, wrong bool) {
+	u, access := s.httpLogin("/metrics", from, user, password, given)
+	if u != nil && u.NoPass && isRemote(from) && !s.users.settled.Load() {
+		return nil, false // the cluster may have a password that this node has not heard of yet
+	}
+	return u, given && access == web.Unknown
+}
+
+// httpLogin returns the user of a request, or nil and why there is none.
+func (s *Server) httpLogin(path string, from net.Addr, user, password string, given bool) (*acl.User, web.Access) {
 	name := acl.Default
 	if given {
 		name = cmp.Or(user, acl.Default)
@@ -283,13 +293,23 @@ func (s *Server) httpAccess(path, subcommand string, from net.Addr, user, passwo
 	u := s.users.get().Get(name)
 	switch wrong := given && (u == nil || !u.Admits(acl.Hash([]byte(password)))); {
 	case wrong && !s.users.settled.Load():
-		return web.Unavailable
+		return nil, web.Unavailable
 	case wrong:
 		s.deny(acl.Refusal{User: name, Reason: acl.DeniedAuth, Object: path}, "toplevel", "addr="+from.String())
-		return web.Unknown
+		return nil, web.Unknown
 	case !given && (u == nil || !u.Open()):
-		return web.Unknown
-	case name == acl.Default && (s.protects(from) || !given && isRemote(from) && !s.users.settled.Load()):
+		return nil, web.Unknown
+	}
+	return u, web.Granted
+}
+
+// httpAccess decides a request for a path that needs the permission of a subcommand of RAFT.
+func (s *Server) httpAccess(path, subcommand string, from net.Addr, user, password string, given bool) web.Access {
+	u, access := s.httpLogin(path, from, user, password, given)
+	switch {
+	case u == nil:
+		return access
+	case u.Name == acl.Default && (s.protects(from) || !given && isRemote(from) && !s.users.settled.Load()):
 		return web.Forbidden // a node that has just started may not know of the password yet
 	case u.Everything():
 		return web.Granted

@@ -16,16 +16,11 @@ const proxied = "X-Trivet-Authorization"
 // command that a user must be allowed to run.
 func authorized(w http.ResponseWriter, r *http.Request, command string, look func(net.Addr, string, string, bool) Access) bool {
 	user, password, given := BasicAuth(r)
-	from := &net.TCPAddr{} // an address that is not known counts as another machine
-	if host, _, err := net.SplitHostPort(r.RemoteAddr); err == nil {
-		from.IP = net.ParseIP(host)
-	}
-	switch look(from, user, password, given) {
+	switch look(origin(r), user, password, given) {
 	case Granted:
 		return true
 	case Unknown:
-		w.Header().Set("WWW-Authenticate", `Basic realm="trivet", charset="UTF-8"`)
-		text(w, http.StatusUnauthorized, "a user who may run "+command+", and the password\n")
+		challenge(w, "a user who may run "+command+", and the password\n")
 	case Unavailable:
 		w.Header().Set("Retry-After", "1")
 		text(w, http.StatusServiceUnavailable, "this node does not know this user and password, and has not caught up with a leader yet\n")
@@ -33,6 +28,20 @@ func authorized(w http.ResponseWriter, r *http.Request, command string, look fun
 		text(w, http.StatusForbidden, "only a user who may run "+command+" sees this; from another machine, only if a password is set\n")
 	}
 	return false
+}
+
+func challenge(w http.ResponseWriter, body string) {
+	w.Header().Set("WWW-Authenticate", `Basic realm="trivet", charset="UTF-8"`)
+	text(w, http.StatusUnauthorized, body)
+}
+
+// origin returns where a request comes from. An address that is not known counts as another machine.
+func origin(r *http.Request) net.Addr {
+	from := &net.TCPAddr{}
+	if host, _, err := net.SplitHostPort(r.RemoteAddr); err == nil {
+		from.IP = net.ParseIP(host)
+	}
+	return from
 }
 
 // BasicAuth returns the user and password of a request, and whether it has them.

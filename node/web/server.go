@@ -34,6 +34,8 @@ type Options struct {
 	// Look says whether a request for /status is answered; nil is always. Given says that
 	// the request has a user and a password.
 	Look func(from net.Addr, user, password string, given bool) Access
+	// Scrape returns what a request for /metrics gets in place of Gatherer, unless it refuses it.
+	Scrape func(from net.Addr, user, password string, given bool) (prometheus.Gatherer, Access)
 	// Profile is like Look, for /debug/pprof/. If it is nil, there are no profiles.
 	Profile func(from net.Addr, user, password string, given bool) Access
 }
@@ -111,11 +113,7 @@ func (s *Server) routes() http.Handler {
 		mux.HandleFunc("GET /status", s.status)
 	}
 	if s.opts.Gatherer != nil {
-		mux.Handle("GET /metrics", promhttp.HandlerFor(s.opts.Gatherer, promhttp.HandlerOpts{
-			ErrorLog: logging.Lines(s.opts.Log, ""),
-			// One faulty collector must not hide the others.
-			ErrorHandling: promhttp.ContinueOnError,
-		}))
+		mux.HandleFunc("GET /metrics", s.metrics)
 	}
 	if s.opts.Profile != nil {
 		mux.Handle("/debug/pprof/", s.guardedProfiles())
@@ -167,6 +165,23 @@ func (s *Server) ready(w http.ResponseWriter, _ *http.Request) {
 	}
 	fmt.Fprintf(&b, "readyz check %s\n", verdict)
 	text(w, code, b.String())
+}
+
+func (s *Server) metrics(w http.ResponseWriter, r *http.Request) {
+	gatherer, access := s.opts.Gatherer, Granted
+	if s.opts.Scrape != nil {
+		user, password, given := BasicAuth(r)
+		gatherer, access = s.opts.Scrape(origin(r), user, password, given)
+	}
+	if access != Granted {
+		challenge(w, "wrong user or password; without any, the metrics name no queues\n")
+		return
+	}
+	promhttp.HandlerFor(gatherer, promhttp.HandlerOpts{
+		ErrorLog: logging.Lines(s.opts.Log, ""),
+		// One faulty collector must not hide the others.
+		ErrorHandling: promhttp.ContinueOnError,
+	}).ServeHTTP(w, r)
 }
 
 func (s *Server) status(w http.ResponseWriter, r *http.Request) {
