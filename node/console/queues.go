@@ -126,6 +126,9 @@ func (c *Console) findQueue(r *http.Request, cl *client) (queues.Queue, error) {
 		if library := params.Get("library"); library != "" && library != q.Library {
 			return finder.Lookup(ctx, do, db, library, params.Get("key"))
 		}
+		if err == nil && q.Missing && !params.Has("db") {
+			err = finder.CheckDatabase(ctx, do, db, params.Get("key"))
+		}
 		return q, err
 	case params.Has("name"):
 		return finder.Lookup(ctx, do, db, params.Get("library"), params.Get("name"))
