@@ -21,7 +21,8 @@ func supportCommand() *cobra.Command {
 		Use: "support", Short: "Collect diagnostics for a bug report", Args: noArgs,
 		Long: `Create an archive for a bug report. It contains each node's status, INFO, CONFIG
 and metrics, and the output of "trivet doctor". It includes node names and
-addresses, but no passwords, users, key names or values.
+addresses, but no passwords, values, or names of users, keys or queues. Texts
+that could contain one, such as queue-limits, are replaced by "(withheld)".
 
 Attach the nodes' logs separately. Logs may contain user names and client
 addresses.`,

@@ -27,6 +27,7 @@ func Collect(ctx context.Context, c *admin.Client, version string) (Bundle, erro
 	if err != nil {
 		return nil, err
 	}
+	maskFindings(findings)
 	var report strings.Builder
 	if err := doctor.Print(&report, display.Format{Encoding: display.AsTable}, findings); err != nil {
 		return nil, err
@@ -54,7 +55,7 @@ func collectNode(ctx context.Context, n admin.Member) Bundle {
 	var errs []error
 	keep := func(name, text string, err error) {
 		if err != nil {
-			errs = append(errs, fmt.Errorf("%s: %w", name, err))
+			errs = append(errs, fmt.Errorf("%s: %w", name, maskError(err)))
 			return
 		}
 		files[name] = text
@@ -62,34 +63,26 @@ func collectNode(ctx context.Context, n admin.Member) Bundle {
 	ctx, cancel := context.WithTimeout(ctx, 2*admin.MemberTimeout)
 	defer cancel()
 	status, err := n.Client.Do(ctx, "RAFT", "STATUS").Text()
+	if err == nil {
+		status, err = maskStatus(status)
+	}
 	keep("status.json", status, err)
 	info, err := n.Client.Info(ctx, infoSections...).Result()
-	keep("info.txt", info, err)
+	keep("info.txt", maskInfo(info), err)
 	config, err := n.Client.ConfigGet(ctx, "*").Result()
 	var lines strings.Builder
 	for _, name := range slices.Sorted(maps.Keys(config)) {
 		if name != "requirepass" {
-			fmt.Fprintf(&lines, "%s %s\n", name, config[name])
+			fmt.Fprintf(&lines, "%s %s\n", name, maskSetting(name, config[name]))
 		}
 	}
 	keep("config.txt", lines.String(), err)
 	metrics, err := n.Metrics(ctx)
-	keep("metrics.txt", withoutKeys(metrics), err)
+	keep("metrics.txt", maskMetrics(metrics), err)
 	if err := errors.Join(errs...); err != nil {
 		files["errors.txt"] = err.Error() + "\n"
 	}
 	return files
-}
-
-// withoutKeys removes the metrics that contain key names.
-func withoutKeys(metrics string) string {
-	var kept strings.Builder
-	for line := range strings.Lines(metrics) {
-		if !strings.Contains(line, "trivet_queue") && !strings.Contains(line, `key="`) {
-			kept.WriteString(line)
-		}
-	}
-	return kept.String()
 }
 
 // WriteArchive writes the bundle as a gzipped tar archive, with all files under dir.

@@ -8,13 +8,13 @@ import (
 	"github.com/trivetdb/trivet/node/server"
 )
 
-func TestWithoutKeys(t *testing.T) {
+func TestMaskMetrics(t *testing.T) {
 	const metrics = `trivet_is_leader 1
 trivet_queue_jobs{library="rq",queue="private"} 2
-some_other{key="private"} 3
+some_other{db="0",new_label="private\",db=\"1"} 3
 process_open_fds 4
 `
-	if got := withoutKeys(metrics); got != "trivet_is_leader 1\nprocess_open_fds 4\n" {
+	if got := maskMetrics(metrics); got != "trivet_is_leader 1\nprocess_open_fds 4\n" {
 		t.Errorf("got:\n%s", got)
 	}
 }
