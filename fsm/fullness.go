@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/internal/quota"
 )
@@ -22,6 +23,9 @@ func (s *State) Fullness() Fullness {
 		Disk:      store.Gauges().Short(limits.DiskSpace) || limited && store.Allowance.Most(0, false) <= 0,
 	}
 }
+
+// OverLimit returns keys of the last few queues that have refused a producer. It is not replicated.
+func (s *State) OverLimit() []keyspace.Key { return s.store.OverLimit.Keys() }
 
 // A QueueUsage is what waits in a queue that has a limit, as QUEUE LIMIT reports it.
 type QueueUsage = quota.Usage

@@ -36,11 +36,18 @@ func (f *fullQueues) find() []server.FullQueue {
 	return f.latest.Get(f.search, func() bool { return r.Busy() > 0 || time.Since(began) > fullQueuesWait })
 }
 
+// search also looks at the keys that have refused jobs, since the catalog leaves out some queues if there are very many.
 func (f *fullQueues) search() (full []server.FullQueue) {
 	defer surviveReading(f.log)
 	ctx, cancel := context.WithTimeout(context.Background(), fullQueuesTime)
 	defer cancel()
-	err := queues.EachLimited(ctx, f.state.open(), func(q queues.Limited) bool {
+	var refused []queues.KeyOf
+	f.state.replica.View(func(s *fsm.State) {
+		for _, k := range s.OverLimit() {
+			refused = append(refused, queues.KeyOf{DB: k.DB, Key: k.Name})
+		}
+	})
+	err := queues.EachLimited(ctx, f.state.open(), refused, func(q queues.Limited) bool {
 		u := fsm.QueueUsage{Limit: fsm.QueueLimit{Jobs: q.MaxJobs, Bytes: q.MaxBytes}, Jobs: q.Jobs, Bytes: q.Bytes}
 		if u.Full() {
 			full = append(full, server.FullQueue{DB: q.DB, Name: q.Name})

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redis/go-redis/v9"
+
 	"github.com/trivetdb/trivet/test/cluster"
 )
 
@@ -73,6 +75,22 @@ func TestRefusedProducersAreReported(t *testing.T) {
 	}
 	c.Others(leader)[0].Kill()
 	reports(t, c, 1, "does not answer", "status", "--safe-to-stop")
+}
+
+// A node lists only some of the plain lists of a database.
+func TestFullQueueAmongManyIsReported(t *testing.T) {
+	t.Parallel()
+	c := cluster.Steady(t, 3, "--queue-limits", "*=2")
+	mustDo(t, c, "EVAL", "for i = 1, 1000 do redis.call('LPUSH', 'q' .. i, 'job') end return 1", 0)
+	reports(t, c, 0, "!limit", "status")
+	conn := c.Leader().Client()
+	defer conn.Close()
+	c.Until("a job is refused", cluster.Patience, func(ctx context.Context) bool {
+		return redis.HasErrorPrefix(conn.LPush(ctx, "q999", "job").Err(), "QUEUEFULL")
+	})
+	reports(t, c, 1, `a queue that is at its limit: "q999"`, "status")
+	mustDo(t, c, "LTRIM", "q999", 0, 0)
+	reports(t, c, 0, "!limit", "status")
 }
 
 func TestStaleArchiveIsReported(t *testing.T) {

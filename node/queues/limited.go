@@ -1,6 +1,9 @@
 package queues
 
-import "context"
+import (
+	"context"
+	"slices"
+)
 
 // A Limited is a queue that has a limit, with what counts toward that. A maximum of 0 means any number.
 type Limited struct {
@@ -10,30 +13,36 @@ type Limited struct {
 	Bytes, MaxBytes int
 }
 
-// EachLimited calls f with each queue that has a limit, until it returns false. It reads no jobs.
-func EachLimited(ctx context.Context, do Do, f func(Limited) bool) error {
+// A KeyOf is a key of a database.
+type KeyOf struct {
+	DB  int
+	Key string
+}
+
+// EachLimited calls f with each queue that has a limit, until it returns false. It reads no jobs. The listed queues come
+// first, and then those of more keys, which are named by the key.
+func EachLimited(ctx context.Context, do Do, more []KeyOf, f func(Limited) bool) error {
 	c := &client{ctx: ctx, Conn: Conn{Do: do}}
 	defer c.leave()
 	var finder Finder
-	var query ListQuery
-	for {
+	for query := (ListQuery{}); ; {
 		page, err := finder.ask(c, question{ListQuery: query})
 		if err != nil {
 			return err
 		}
-		for _, q := range page.queues() {
-			c.db = q.DB
-			v, err := c.call("QUEUE", "LIMIT", q.Key)
-			if failed(err) {
+		all := page.queues()
+		for _, q := range all {
+			more = slices.DeleteFunc(more, func(k KeyOf) bool { return k == KeyOf{q.DB, q.Key} })
+		}
+		if page.next == "" {
+			for _, k := range more {
+				all = append(all, Queue{DB: k.DB, Name: k.Key, Key: k.Key})
+			}
+		}
+		for _, q := range all {
+			l, err := q.limited(c)
+			if err != nil || l != nil && !f(*l) {
 				return err
-			}
-			fields := pairs(v)
-			number := func(name string) int {
-				n, _ := fields[name].(int64)
-				return int(n)
-			}
-			if len(fields) > 0 && !f(Limited{q.DB, q.Name, number("jobs"), number("max-jobs"), number("bytes"), number("max-bytes")}) {
-				return nil
 			}
 		}
 		if page.next == "" {
@@ -41,4 +50,22 @@ func EachLimited(ctx context.Context, do Do, f func(Limited) bool) error {
 		}
 		query.Cursor = page.next
 	}
+}
+
+// limited returns nil if the queue has no limit.
+func (q *Queue) limited(c *client) (*Limited, error) {
+	c.db = q.DB
+	v, err := c.call("QUEUE", "LIMIT", q.Key)
+	if failed(err) {
+		return nil, err
+	}
+	fields := pairs(v)
+	if len(fields) == 0 {
+		return nil, nil
+	}
+	number := func(name string) int {
+		n, _ := fields[name].(int64)
+		return int(n)
+	}
+	return &Limited{q.DB, q.Name, number("jobs"), number("max-jobs"), number("bytes"), number("max-bytes")}, nil
 }

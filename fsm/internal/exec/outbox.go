@@ -3,6 +3,7 @@ package exec
 import (
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
+	"github.com/trivetdb/trivet/fsm/internal/quota"
 	"github.com/trivetdb/trivet/fsm/internal/replication"
 )
 
@@ -21,7 +22,7 @@ type Outbox struct {
 	Recorder     replication.Recorder // for the feed
 }
 
-// observers say what the node wants in the outbox.
+// observers say what the node wants in the outbox, and collect what a rollback must not take back.
 type observers struct {
 	Self        Origin                            // the node whose scripts' calls are counted
 	Listens     bool                              // collect signals
@@ -31,6 +32,7 @@ type observers struct {
 	Displaced   func()                            // see fsm.State.OnDisplacement; may be nil
 	ReadsWanted func(fingerprint uint64) bool     // which reads to list among the changed keys; may be nil
 	WriterOf    func(seq uint64, group int) int64 // see fsm.State.TrackWriters; may be nil
+	OverLimit   quota.Recent                      // see fsm.State.OverLimit
 }
 
 // A Panic is a bug of trivet that ended a command without effect.

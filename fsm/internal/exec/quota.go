@@ -21,6 +21,8 @@ func (tx *Tx) NoteActivity(c *Command, args [][]byte, reply *resp.Value) {
 	changes := tx.st.Keys.Changes()
 	tx.Activity.Add(changes, c.Row, args, reply)
 	if settings.QueueLimitsOf(tx.st.Settings) != nil && !tx.Worker && !tx.FromPrimary && quota.Adds(c.Row, args) {
-		tx.growth.Note(tx.Queues(), changes, tx.Neighbour)
+		if key, exceeds := tx.growth.Note(tx.Queues(), changes, tx.Neighbour); exceeds {
+			tx.st.OverLimit.Add(tx.DB, key)
+		}
 	}
 }

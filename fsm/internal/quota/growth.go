@@ -24,7 +24,8 @@ func Adds(c *spec.Row, args [][]byte) bool {
 }
 
 // Note records the changes of a command that Adds. Neighbour says that it comes from a worker's host.
-func (r *Growth) Note(g *Gauge, changes []keyspace.Change, neighbour bool) {
+// It returns a key that they take beyond its limit, if there is one.
+func (r *Growth) Note(g *Gauge, changes []keyspace.Change, neighbour bool) (key string, exceeds bool) {
 	for i := range changes {
 		_, before, now := changes[i].Lengths()
 		if now <= before || !changes[i].In(g.Keys) {
@@ -36,8 +37,10 @@ func (r *Growth) Note(g *Gauge, changes []keyspace.Change, neighbour bool) {
 		}
 		if refusal := u.Refusal(neighbour); refusal.IsError() {
 			r.added, r.refusal = r.added+now-before, refusal
+			key, exceeds = changes[i].Key(), true
 		}
 	}
+	return key, exceeds
 }
 
 // Judge returns a limits.Rejection, unless the request has only put back what it took.
