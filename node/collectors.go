@@ -202,22 +202,6 @@ func queueKeys(c *Config) []queueKey {
 	return slices.Collect(maps.Keys(keys))
 }
 
-// queueCollector tells the lengths of keys. It reads all keys under one lock, so the lengths belong
-// to the same moment.
-func queueCollector(r *replica.Replica, keys []queueKey) collector {
-	return newCollector(func(out samples) {
-		n := make([]int64, len(keys))
-		r.View(func(s *fsm.State) {
-			for i, k := range keys {
-				n[i] = length(s, k)
-			}
-		})
-		for i, k := range keys {
-			out.gauge(queueDesc, float64(n[i]), strconv.Itoa(k.db), k.key)
-		}
-	}, queueDesc)
-}
-
 // length returns how many elements a list, sorted set, stream or set has; 0 for
 // other keys and for none.
 func length(s *fsm.State, k queueKey) int64 {

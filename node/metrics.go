@@ -165,7 +165,7 @@ func (m *metrics) observe(n *reporter, c *clock.Clock, front *server.Server, cat
 		func() float64 { return float64(n.replica.Summary().MaxMemory) })
 	m.registry.MustRegister(keyspaceCollector(n.replica), clusterCollector(n.group, n.links.peers), clockCollector(c), diskCollector(space),
 		newCollector(n.external.collect, externalDescs...), problemsCollector(n),
-		&cachedCollector{log: n.cfg.Log, Collector: queueCollector(n.replica, queueKeys(n.cfg)), replica: n.replica})
+		&cachedCollector{log: n.cfg.Log, Collector: newQueueLengths(n.cfg, n.replica, nil), replica: n.replica})
 	if n.cfg.QueueNames == "yes" {
 		m.registry.MustRegister(&cachedCollector{log: n.cfg.Log, Collector: &queues.Collector{Do: stateReader{n.replica, front, catalog, n.stopping}.connect}, replica: n.replica})
 	}
