@@ -1,6 +1,7 @@
 package store
 
 import (
+	"errors"
 	"io"
 	"log/slog"
 	"path/filepath"
@@ -72,7 +73,12 @@ func openSnapshotFiles(files vfs.FS, dir string, log *slog.Logger) (raft.Snapsho
 	if s, ok := files.(simulated); ok {
 		return s.OpenSnapshots(filepath.Join(dir, snapshotsName), retain)
 	}
-	return raft.NewFileSnapshotStoreWithLogger(dir, retain, logging.HCLog(log))
+	all, err := raft.NewFileSnapshotStoreWithLogger(dir, retain, logging.HCLog(log))
+	if err != nil {
+		return nil, err
+	}
+	private := privateSnapshots{all, filepath.Join(dir, snapshotsName)}
+	return private, errors.Join(makePrivate(private.dir), makePrivate(filepath.Join(dir, walName)))
 }
 
 func newSegmentFiles(files vfs.FS) types.VFS {

@@ -89,6 +89,7 @@ func create(files fs.FS, dir, name string, size uint64) error {
 	}
 	path := filepath.Join(dir, name)
 	if err == nil {
+		_ = os.Chmod(path, 0o600) // raft-wal lets everybody read it; not every file system has modes
 		err = Reserve(path, int64(size), Overhang)
 	}
 	if err != nil {
