@@ -16,7 +16,7 @@ var necessary = [][2]string{
 	{`Celery\(|(?i:broker_url) ?=`, `(?i)broker_connection_max_retries"?( ?= ?None|: null)`},
 	{`Celery\(|(?i:broker_url) =`, `(?i)redis_retry_on_timeout ?= ?True`},
 	{`(?i)visibility_timeout`, `(?i)visibility_timeout\W+(3600|86400)\b`}, // no less than the library's default
-	{`(?s)pip install.*celery`, `celery==5\.5\.3 kombu==5\.5\.4 redis==6\.4\.0`},
+	{`pip install.*celery`, `celery==5\.5\.3 kombu==5\.5\.4 redis==6\.4\.0`},
 	{`new IORedis`, `maxRetriesPerRequest: null`},
 	{`new Queue\(`, `attempts`},
 	{`(ListQueue|RedisStream)Broker\(`, `socket_timeout=None`},
