@@ -71,8 +71,8 @@ func TestMove(t *testing.T) {
 	m := startMoving(t, ours, scenarios)
 	for _, args := range [][]string{
 		{"import", "--follow", url}, {"verify", url},
-		{"cutover", url, "--reverse", ours, "--switch", switchTo(ours)}, {"verify", url},
-		{"cutover", url, "--back", "--switch", switchTo(theirs.addr)}, {"verify", url},
+		{"cutover", url, "--clients-retry", "--reverse", ours, "--switch", switchTo(ours)}, {"verify", url},
+		{"cutover", url, "--clients-retry", "--back", "--switch", switchTo(theirs.addr)}, {"verify", url},
 	} {
 		m.trivet(args...)
 	}
@@ -110,12 +110,12 @@ func TestMoveFromSentinel(t *testing.T) {
 	primary = m.failOver(g)
 	url := "redis://" + primary.Addr
 	m.trivet("import", "--follow", "--replace", url)
-	m.trivet("cutover", url, "--sentinel", watcher, "--reverse", ours)
+	m.trivet("cutover", url, "--clients-retry", "--sentinel", watcher, "--reverse", ours)
 	m.trivet("verify", url)
 	for range *moveRounds {
-		m.trivet("cutover", url, "--sentinel", watcher, "--back")
+		m.trivet("cutover", url, "--clients-retry", "--sentinel", watcher, "--back")
 		g.Settle(t)
-		m.trivet("cutover", url, "--sentinel", watcher, "--reverse", ours)
+		m.trivet("cutover", url, "--clients-retry", "--sentinel", watcher, "--reverse", ours)
 	}
 	m.count()
 }
@@ -189,7 +189,7 @@ func (m *moving) trivet(args ...string) {
 			return
 		}
 		// On a busy machine a cutover may give up to save a job.
-		if try == 5 || !strings.Contains(string(out), "Celery workers take jobs") {
+		if try == 5 || !strings.Contains(string(out), "workers take jobs faster") {
 			m.t.Fatal(err)
 		}
 	}
