@@ -137,6 +137,7 @@ func (c *Config) nodeFlags() []Flag {
 		),
 		group("Following a primary",
 			newFlag(&c.StandbyOf, "standby-of", "", "host:port of a cluster or a Redis that a new, empty cluster follows; ignored once the cluster has had keys or has followed any, so a promoted one stays writable (default: none)", optional(checkPrimary)),
+			newChoice(&c.Primary.Users, "standby-users", "no", "whether a cluster that begins to follow --standby-of replaces its users with the primary's, and follows their changes: yes or no; a configured password stays", "yes", "no"),
 			newFlag(&c.Primary.User, "primary-user", "", "user that logs in to the primary with --primary-password-file (default: the user \"default\")"),
 			newFlag(&c.Primary.PasswordFile, "primary-password-file", "", "file with the primary's password, unless trivet import --follow was given one (default: none)"),
 			newChoice(&c.Primary.TLS, "primary-tls", "no", "whether to connect to the primary with TLS even if trivet import --follow was not given rediss://: yes or no", "yes", "no"),
