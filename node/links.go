@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"syscall"
 
+	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/internal/consensus"
 	"github.com/trivetdb/trivet/node/internal/membership"
 	"github.com/trivetdb/trivet/node/internal/peer"
@@ -24,6 +25,7 @@ type links struct {
 	call   peer.Client
 	router *peer.Router
 	peers  *peer.Directory
+	book   *membership.AddressBook
 
 	// recovering is set while the node's cluster may still change. A connection is checked only once.
 	recovering atomic.Bool
@@ -31,16 +33,17 @@ type links struct {
 	// The port accepts connections before these are known.
 	advertised atomic.Pointer[string]
 	group      atomic.Pointer[consensus.Group]
-	membership atomic.Pointer[membership.Membership]
 }
 
 // openLinks opens the peer port. Calls wait until the mux is served.
-func openLinks(c *Config, dir *store.Dir, secrets *transport.Secrets, log *slog.Logger) (_ *links, err error) {
+func openLinks(c *Config, dir *store.Dir, secrets *transport.Secrets, log *slog.Logger, fail func(error)) (_ *links, err error) {
 	l := &links{id: string(dir.RaftID()), dir: dir, router: &peer.Router{}}
 	l.recovering.Store(c.Recover != "")
+	l.book = membership.NewAddressBook(dir, c.Log, fail)
 	l.mux, err = transport.Listen(c.Network, c.Peer, transport.Options{
 		Logger: log, TLS: c.files.peers, Secrets: secrets, Unproved: c.PeerAuth == AuthMixed,
-		Quick: l.router.Inline, Self: l.isSelf, Admit: l.admit, Locate: l.locate,
+		Quick: l.router.Inline, Self: l.isSelf, Admit: l.admit, Recognize: l.recognize,
+		Route: l.route, Introduce: l.introduce, Reached: l.book.Reached,
 		Cluster: func() string { return dir.Identity().Cluster },
 	})
 	if err != nil {
@@ -48,6 +51,7 @@ func openLinks(c *Config, dir *store.Dir, secrets *transport.Secrets, log *slog.
 	}
 	l.addr = c.advertised(c.Peer, l.mux.Addr())
 	l.advertised.Store(&l.addr)
+	l.book.Open(l.addr, l.mux.Identify)
 	l.call = peer.NewClient(l.mux)
 	l.peers = peer.NewDirectory(l.id, l.call)
 	return l, nil
@@ -67,12 +71,32 @@ func (l *links) isSelf(addr string) bool {
 	return ok && self.Addr == addr
 }
 
-// locate is transport.Options.Locate.
-func (l *links) locate(id string) string {
-	if m := l.membership.Load(); m != nil {
-		return m.Locate(id)
+// route is transport.Options.Route. Before a recovery the node only asks questions, and must find its
+// cluster wherever that may be.
+func (l *links) route(addr, node string) (string, error) {
+	if l.recovering.Load() {
+		return addr, nil
 	}
-	return ""
+	return l.book.Route(addr, node)
+}
+
+// introduce is transport.Options.Introduce. Before a recovery the node does not speak as a member.
+func (l *links) introduce() transport.Introduction {
+	if l.recovering.Load() {
+		return transport.Introduction{}
+	}
+	return l.book.Introduce()
+}
+
+// recognize is transport.Options.Recognize.
+func (l *links) recognize(from *transport.Introduction) error {
+	if from != nil {
+		return l.book.Recognize(*from)
+	}
+	if level, _, _ := l.dir.Level(); fsm.FeatureIntroductions.On(level) {
+		return fmt.Errorf("this cluster is at level %d, which the other node's version does not support; upgrade that node", level)
+	}
+	return nil
 }
 
 // members returns the cluster's members, or nil while Raft is starting.

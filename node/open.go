@@ -57,12 +57,12 @@ func (n *Node) openLinks() (err error) {
 	secrets, keyring := openPeerAuth(&n.cfg, n.dir)
 	n.keyring = keyring
 	n.attendance = health.NewAttendance(n.cfg.Log)
-	if n.links, err = openLinks(&n.cfg, n.dir, secrets, n.attendance.Quiet()); err != nil {
+	if n.links, err = openLinks(&n.cfg, n.dir, secrets, n.attendance.Quiet(), n.fail); err != nil {
 		return err
 	}
 	n.addresses.peer = n.links.addr
 	n.onClose(func() { n.links.mux.Close() })
-	return nil
+	return n.links.book.CheckOwnAddress(context.Background())
 }
 
 // openFront makes the server for clients.
@@ -130,6 +130,9 @@ func (n *Node) openReplica() (err error) {
 	if err := recovery.Run(); err != nil {
 		return err
 	}
+	if err := n.links.book.CheckNotReplaced(); err != nil {
+		return err
+	}
 	n.links.recovering.Store(false)
 	if n.replica, err = replica.Open(cfg); err != nil {
 		return err
@@ -152,9 +155,9 @@ func (n *Node) openMembership() (err error) {
 		Self: n.gossipSelf(), Group: n.group, Replica: n.replica, Gossip: n.gossip, Store: n.dir,
 		Call: n.links.call, Router: n.links.router, Peers: n.links.peers, Log: c.Log,
 		NewestLevel: c.newestLevel(), MaxLevel: c.maxLevel(), WriteTimeout: c.Timing.Hold, Decommission: n.front.Dismiss,
-		Quarantined: n.auditor.Diverged, Memory: c.memory, Fail: n.fail,
+		Quarantined: n.auditor.Diverged, Memory: c.memory,
 	})
-	n.links.membership.Store(n.membership)
+	n.links.book.Attach(n.group, n.gossip)
 	return nil
 }
 
@@ -204,6 +207,7 @@ func (n *Node) start(l listeners) (err error) {
 	}
 	n.links.mux.Serve(n.links.router.Serve)
 	n.replica.Start()
+	n.links.book.Start(n.tasks)
 	n.membership.Start(n.tasks)
 	n.health.Start(n.tasks)
 	n.attendance.Start(n.tasks, n.links.id, n.group.Members, n.links.peers)

@@ -289,8 +289,7 @@ func TestSecretWithByteOrderMark(t *testing.T) {
 			}
 		})
 		a, old := c.members[0], c.guest(transport.Options{}, "\ufeff"+testSecret)
-		old.Serve(a.links.router.Serve)
-		if _, err := a.links.call(t.Context(), old.Addr().String(), []byte{peer.CallStatus}); err != nil || !a.admits(old) {
+		if _, err := a.links.mux.Identify(t.Context(), old.Addr().String(), ""); err != nil || !a.admits(old) {
 			t.Errorf("the old node and the new one do not reach each other: %v", err)
 		}
 		if log := c.refusesNode(func(conf *Config) { conf.PeerSecret = foreignSecret }); !strings.Contains(log, "a different peer secret") {

@@ -9,17 +9,17 @@
 // The invariant: [ErrNotSent] means that no byte of the request was given to the network, so
 // the caller may send it again anywhere. After [ErrUnknown] the request may have taken effect.
 //
-// On the wire, both sides first prove that they know the cluster's secret, if the node has one,
-// see proof.go. Then the dialer sends
+// On the wire, the dialer first makes an offer, see offer.go. If it has a secret, TLS starts, and both
+// sides prove that they know the secret, see proof.go. Then the dialer sends
 //
-//	kind ('R', 'A' or 'C') | length byte | cluster identity | length byte | node identity
+//	kind ('R', 'A' or 'C') | length byte | cluster identity | length byte | node identity | introduction
 //
 // The cluster identity is the dialer's own. The node identity says which node it wants to
-// reach, and is empty for any. The acceptor answers 0 to admit the connection, or
-// 1 | length byte | reason, and closes. A call connection then carries frames both ways:
+// reach, and is empty for any. The acceptor answers 5 and its own [Introduction]. Then it sends 0 to admit
+// the connection, or 1 | length byte | reason, and closes. A call connection then carries frames both ways:
 //
 //	uint32 length of body | uint64 id | byte kind | body
 //
 // in big endian. Each side sends a ping at a fixed interval, so that the other can tell an idle
-// peer from a dead one. With TLS all of this is inside the session.
+// peer from a dead one. With certificates all of this, even the offer, is inside their TLS session.
 package transport

@@ -24,6 +24,7 @@ const (
 	helloChallenge byte = 2 // answer to a proof: the acceptor's nonce follows
 	helloProved    byte = 3 // answer to a proof: the acceptor's own proof follows
 	helloNoSecret  byte = 4 // answer to a proof: the acceptor has no secret
+	helloAccepted  byte = 5 // answer to an offer
 )
 
 // maxText is the longest identity or reason, as the length is one byte.
@@ -35,16 +36,25 @@ type RefusedError struct{ Reason string }
 
 func (e *RefusedError) Error() string { return "refused by peer: " + e.Reason }
 
-// dial connects to addr and says hello. node is the identity of the node that must be there, or
-// empty for any. It tries one secret after another, each on a new connection. If proofs are
-// optional, it tries last without one: a version that knows no proofs hangs up on ours, and a peer
-// in mixed mode rejects a derived secret.
+// dial connects to a node where [Options.Route] says. node is the identity of the node that must be
+// there, or empty for any.
 func (m *Mux) dial(ctx context.Context, kind byte, addr, node string) (net.Conn, error) {
+	addr, err := m.opts.Route(addr, node)
+	if err != nil {
+		return nil, err
+	}
+	return m.connect(ctx, hello{kind: kind, addr: addr, node: node, cluster: m.opts.Cluster(), self: m.opts.Introduce(), reached: m.opts.Reached})
+}
+
+// connect says hello. It tries one secret after another, each on a new connection. If proofs are
+// optional, it tries last without one, since a peer in mixed mode rejects a derived secret. A version
+// that knows no proofs hangs up on the offer too.
+func (m *Mux) connect(ctx context.Context, h hello) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, m.opts.DialTimeout)
 	defer cancel()
 	defer context.AfterFunc(m.ctx, cancel)()
 	ring := m.opts.Secrets.current()
-	h := hello{kind: kind, addr: addr, node: node, optional: m.opts.Unproved || ring.optional}
+	h.optional = m.opts.Unproved || ring.optional
 	var conn net.Conn
 	var err error
 	for _, h.key = range ring.keys {
@@ -52,12 +62,16 @@ func (m *Mux) dial(ctx context.Context, kind byte, addr, node string) (net.Conn,
 			break
 		}
 	}
-	if len(ring.keys) == 0 || h.optional && errors.Is(err, errHungUp) || ring.optional && errors.Is(err, errNotTaken) {
+	if len(ring.keys) == 0 || ring.optional && errors.Is(err, errNotTaken) {
 		h.key = nil
 		conn, err = m.dialOnce(ctx, h)
 	}
+	if h.optional && errors.Is(err, errHungUp) || errors.Is(err, errNeedsProof) {
+		h.key, h.bare = nil, true
+		conn, err = m.dialOnce(ctx, h)
+	}
 	if unproved := (*ProofError)(nil); errors.As(err, &unproved) {
-		m.complain("cannot connect to a peer", addr, err)
+		m.complain("cannot connect to a peer", h.addr, err)
 	}
 	return conn, err
 }
@@ -76,8 +90,12 @@ func (m *Mux) Probe(ctx context.Context, addr string) error {
 type hello struct {
 	kind       byte
 	addr, node string // see dial
-	key        []byte // of the proof that comes first; nil for none
-	optional   bool   // whether to go on if the peer shares no secret
+	cluster    string
+	self       Introduction
+	reached    func(Introduction) // gets the peer's
+	key        []byte             // of the proof; nil for none
+	optional   bool               // whether to go on if the peer shares no secret
+	bare       bool               // with neither offer nor proof
 }
 
 // dialOnce makes one connection and greets on it. It leaves no deadline behind, since raft
@@ -92,7 +110,7 @@ func (m *Mux) dialOnce(ctx context.Context, h hello) (net.Conn, error) {
 	}
 	// When ctx ends, reads and writes fail by a deadline in the past.
 	stop := context.AfterFunc(ctx, func() { raw.SetDeadline(time.Unix(1, 0)) })
-	conn, err := m.greet(ctx, raw, h)
+	conn, err := m.greet(raw, h)
 	if !stop() && err == nil {
 		err = ctx.Err()
 	}
@@ -106,37 +124,90 @@ func (m *Mux) dialOnce(ctx context.Context, h hello) (net.Conn, error) {
 	return conn, nil
 }
 
-// greet is the dialer's side of TLS, proof and hello, in this order. It returns the
-// connection to go on with, which is the TLS session if there is one.
-func (m *Mux) greet(ctx context.Context, conn net.Conn, h hello) (net.Conn, error) {
+// greet is the dialer's side of TLS, offer, proof and hello. It returns the connection to go on
+// with, which is the TLS session if there is one.
+func (m *Mux) greet(conn net.Conn, h hello) (net.Conn, error) {
 	if m.opts.TLS != nil {
 		host, _, err := net.SplitHostPort(h.addr)
 		if err != nil {
 			return nil, err
 		}
-		session := tls.Client(conn, m.opts.TLS.ClientConfig(host))
-		if err := session.HandshakeContext(ctx); err != nil {
+		s := session{tls.Client(conn, m.opts.TLS.ClientConfig(host))}
+		if err := s.Handshake(); err != nil {
 			return nil, err
 		}
-		conn = session
+		conn = s
 	}
-	if h.key != nil {
-		err := prove(conn, h.addr, h.key)
-		if err != nil && !(h.optional && errors.Is(err, errNoSecret)) {
-			return nil, err
-		}
-	}
-	said := []byte{h.kind}
-	for _, text := range []string{m.opts.Cluster(), h.node} {
+	for _, text := range []string{h.addr, h.cluster, h.node} {
 		if len(text) > maxText {
-			return nil, fmt.Errorf("identity of %d bytes exceeds %d", len(text), maxText)
+			return nil, fmt.Errorf("identity or address of %d bytes exceeds %d", len(text), maxText)
 		}
-		said = append(append(said, byte(len(text))), text...)
 	}
-	if _, err := conn.Write(said); err != nil {
+	if !h.bare {
+		offer := newOffer(h.key != nil && m.opts.TLS == nil)
+		err := proveByNonces(conn, h.addr, h.key, offer)
+		if errors.Is(err, errAccepted) {
+			return h.introduce(conn, offer)
+		}
+		if h.fails(err) {
+			return nil, err
+		}
+	}
+	if _, err := conn.Write(h.appendTo(nil)); err != nil {
 		return nil, err
 	}
 	return conn, readStatus(conn, helloAdmitted)
+}
+
+// introduce goes on after the peer has accepted the offer. Proof, hello and introduction take one round
+// trip together, since an election may be waiting for the connection.
+func (h hello) introduce(conn net.Conn, offer nonce) (net.Conn, error) {
+	if offer.encrypts() {
+		s := anonymousClient(conn)
+		if err := s.Handshake(); err != nil {
+			return nil, err
+		}
+		conn = s
+	}
+	binding, err := bindingOf(conn)
+	if err != nil {
+		return nil, err
+	}
+	t := talk{addr: h.addr, binding: binding}
+	var said []byte
+	if h.key != nil {
+		said = t.appendClaim([]byte{kindProof}, h.key)
+	}
+	if _, err := conn.Write(h.self.appendTo(h.appendTo(said))); err != nil {
+		return nil, err
+	}
+	if h.key != nil {
+		if err := t.checkAnswer(conn, h.key); h.fails(err) {
+			return nil, err
+		}
+	}
+	if err := readStatus(conn, helloAccepted); err != nil {
+		return nil, err
+	}
+	peer, err := readIntroduction(conn)
+	if err != nil {
+		return nil, err
+	}
+	h.reached(peer)
+	return conn, readStatus(conn, helloAdmitted)
+}
+
+// fails reports whether the outcome of a proof ends the connection.
+func (h hello) fails(err error) bool {
+	return err != nil && !(h.optional && errors.Is(err, errNoSecret))
+}
+
+func (h hello) appendTo(b []byte) []byte {
+	b = append(b, h.kind)
+	for _, text := range []string{h.cluster, h.node} {
+		b = append(append(b, byte(len(text))), text...)
+	}
+	return b
 }
 
 // readStatus reads the acceptor's answer, and returns nil if it is the wanted one.
@@ -156,85 +227,10 @@ func readStatus(conn net.Conn, want byte) error {
 		return &RefusedError{Reason: reason}
 	case helloNoSecret:
 		return errNoSecret
+	case helloAccepted:
+		return errAccepted
 	}
 	return fmt.Errorf("unknown handshake reply %d; check that the address is a trivet peer port", status[0])
-}
-
-// refuse sends the reason to the dialer and returns it. Closing a connection with unread bytes
-// would reset it before the dialer has read the reason, so it reads what may still come.
-func refuse(conn net.Conn, why error) error {
-	reason := why.Error()
-	reason = reason[:min(len(reason), maxText)]
-	if _, err := conn.Write(append([]byte{helloRefused, byte(len(reason))}, reason...)); err == nil {
-		io.CopyN(io.Discard, conn, 4*maxText)
-	}
-	return why
-}
-
-// errSilent is for connections that end without a byte, such as the probes of load balancers
-// and kubelets. They are not logged.
-var errSilent = errors.New("no hello")
-
-// welcome is the acceptor's side of the hello. The caller has set a deadline. It returns the
-// connection to go on with, and its kind.
-func (m *Mux) welcome(raw net.Conn) (net.Conn, byte, error) {
-	conn := raw
-	if m.opts.TLS != nil {
-		session := tls.Server(conn, m.opts.TLS.ServerConfig())
-		if err := session.HandshakeContext(m.ctx); err != nil {
-			if errors.Is(err, io.EOF) {
-				err = errSilent
-			}
-			return nil, 0, err
-		}
-		conn = session
-	}
-	kind, proved, err := m.firstByte(conn)
-	if err != nil {
-		return nil, 0, err
-	}
-	switch {
-	case proved, m.opts.Secrets == nil:
-	case m.opts.Unproved:
-		m.unproved.Add(1)
-	case !m.opts.Secrets.tolerate(raw):
-		return nil, 0, refuse(conn, m.opts.Secrets.current().refusal(errNoProof))
-	case kind != KindCall:
-		conn = toleratedConn{conn, func() { m.opts.Secrets.forget(raw) }}
-	}
-	cluster, err := readText(conn)
-	if err != nil {
-		return nil, 0, err
-	}
-	node, err := readText(conn)
-	if err != nil {
-		return nil, 0, err
-	}
-	if err := m.opts.Admit(kind, cluster, node); err != nil {
-		return nil, 0, fmt.Errorf("not admitted: %w", refuse(conn, err))
-	}
-	_, err = conn.Write([]byte{helloAdmitted})
-	return conn, kind, err
-}
-
-// firstByte returns the kind of the connection, and whether a valid proof came before it.
-func (m *Mux) firstByte(conn net.Conn) (_ byte, proved bool, err error) {
-	var kind [1]byte
-	if _, err := io.ReadFull(conn, kind[:]); err != nil {
-		return 0, false, errSilent
-	}
-	if kind[0] == kindProof {
-		if proved, err = m.checkProof(conn); err != nil {
-			return 0, false, err
-		}
-		if _, err := io.ReadFull(conn, kind[:]); err != nil {
-			return 0, false, err
-		}
-	}
-	if m.streams[kind[0]] == nil && kind[0] != KindCall {
-		return 0, false, fmt.Errorf("unknown first byte %#x: not a trivet peer, or its TLS setting differs", kind[0])
-	}
-	return kind[0], proved, nil
 }
 
 // readText reads a length byte and as many bytes, without a buffer: the bytes after them may

@@ -3,6 +3,7 @@ package transport
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -21,9 +22,17 @@ type Options struct {
 	// [KindCall]), the peer's cluster, and the identity of the node that it wants to reach,
 	// empty for any. The text of the error is sent to the peer. Default: all may.
 	Admit func(kind byte, cluster, node string) error
-	// TLS secures all connections, both ways. Default: none.
+	// Introduce describes this node to its peers. Default: the zero value.
+	Introduce func() Introduction
+	// Recognize decides like Admit, and after it, by what the peer says about itself. That is nil
+	// for a version without introductions. Default: all may connect.
+	Recognize func(from *Introduction) error
+	// Reached is told who has answered a dial, even if that peer then refuses it. Default: nobody is.
+	Reached func(Introduction)
+	// TLS authenticates all connections with certificates, both ways. Default: none.
 	TLS *Certificates
-	// Secrets are the cluster's, at least one. Peers must prove that they know one of them.
+	// Secrets are the cluster's, at least one. Peers must prove that they know one of them,
+	// and connections with a proof are encrypted.
 	// Default: nil, no proofs.
 	Secrets *Secrets
 	// Unproved also admits, and dials, peers without a proof, for an upgrade from a version
@@ -31,9 +40,9 @@ type Options struct {
 	Unproved bool
 	// Self reports whether an address that a peer dialed is this node's. Default: it is.
 	Self func(addr string) bool
-	// Locate returns the address at which a node says it is now, or "". Raft's connections try that
-	// first, since the address in the configuration cannot change without a leader. Default: "".
-	Locate func(node string) string
+	// Route returns where to dial a node that is wanted at addr, or why it must not be dialed. The
+	// node is "" for calls. Default: at addr.
+	Route func(addr, node string) (string, error)
 	// Quick reports whether the handler answers a request without waiting for anything. It then
 	// runs in the goroutine that reads the connection. Default: it does not.
 	Quick func(req []byte) bool
@@ -55,8 +64,17 @@ func (o *Options) setDefaults() error {
 	if o.Admit == nil {
 		o.Admit = func(_ byte, _, _ string) error { return nil }
 	}
-	if o.Locate == nil {
-		o.Locate = func(string) string { return "" }
+	if o.Introduce == nil {
+		o.Introduce = func() Introduction { return Introduction{} }
+	}
+	if o.Recognize == nil {
+		o.Recognize = func(*Introduction) error { return nil }
+	}
+	if o.Reached == nil {
+		o.Reached = func(Introduction) {}
+	}
+	if o.Route == nil {
+		o.Route = func(addr, _ string) (string, error) { return addr, nil }
 	}
 	if o.Self == nil {
 		o.Self = func(string) bool { return true }
@@ -98,6 +116,7 @@ type Mux struct {
 	cancel   context.CancelFunc
 	tasks    sync.WaitGroup // all goroutines of the mux
 
+	anonymous *tls.Config // for dialers that ask for TLS without certificates
 	strangers *Strangers
 	lines     throttle      // of log lines
 	unproved  atomic.Uint64 // see Unproved
@@ -118,6 +137,10 @@ func Listen(network Network, addr string, opts Options) (*Mux, error) {
 	if err := opts.setDefaults(); err != nil {
 		return nil, fmt.Errorf("transport options: %w", err)
 	}
+	anonymous, err := newAnonymousServer()
+	if err != nil {
+		return nil, err
+	}
 	ln, err := network.Listen(addr)
 	if err != nil {
 		return nil, fmt.Errorf("listen for peers: %w", err)
@@ -130,6 +153,7 @@ func Listen(network Network, addr string, opts Options) (*Mux, error) {
 		served:   make(chan struct{}),
 		links:    make(map[string]*Link),
 
+		anonymous: anonymous,
 		strangers: NewStrangers(opts.MaxStrangers),
 	}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
@@ -166,22 +190,12 @@ func (m *Mux) Serve(h Handler) {
 // that must be there, or empty for any. The caller owns the connection, which stays open when
 // the mux closes. A refusal is a [*RefusedError].
 func (m *Mux) DialRaft(ctx context.Context, addr, node string) (net.Conn, error) {
-	return m.dialNode(ctx, KindRaft, addr, node)
+	return m.dial(ctx, KindRaft, addr, node)
 }
 
 // DialAppends is like DialRaft, for the listener [Mux.Appends]. A version without that hangs up.
 func (m *Mux) DialAppends(ctx context.Context, addr, node string) (net.Conn, error) {
-	return m.dialNode(ctx, KindAppends, addr, node)
-}
-
-// dialNode dials a node where it is now, or else at addr.
-func (m *Mux) dialNode(ctx context.Context, kind byte, addr, node string) (net.Conn, error) {
-	if moved := m.opts.Locate(node); moved != "" && moved != addr {
-		if conn, err := m.dial(ctx, kind, moved, node); err == nil {
-			return conn, nil
-		}
-	}
-	return m.dial(ctx, kind, addr, node)
+	return m.dial(ctx, KindAppends, addr, node)
 }
 
 // Link returns the link to addr, the same each time. It does not dial. Links are never

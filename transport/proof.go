@@ -4,7 +4,6 @@ import (
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -12,25 +11,29 @@ import (
 	"syscall"
 )
 
-// The proof comes first on a connection, and the acceptor reads nothing else before. All parts
-// have a fixed size, except for the address of up to 255 bytes:
+// The proof follows the offer and TLS, and the acceptor reads nothing else before. All parts have a
+// fixed size, except for the address of up to 255 bytes:
+//
+//	dialer:   kindProof | length byte | address that was dialed | proof
+//	acceptor: helloProved | proof                             or a refusal, or helloNoSecret
+//
+// A version without offers has no session, and exchanges nonces instead:
 //
 //	dialer:   kindProof | proofVersion | nonce
 //	acceptor: helloChallenge | nonce                          or a refusal, or helloNoSecret
 //	dialer:   length byte | address that was dialed | proof
-//	acceptor: helloProved | proof                             or a refusal, or helloNoSecret
+//	acceptor: as above
 //
 // A proof is the HMAC-SHA256 of what both sides know about the connection (see talk.proof),
 // with a key derived from the secret:
 //
-//   - Fresh nonces make a recorded proof useless, and the role a reflected one.
+//   - The session or the nonces make a recorded proof useless, and the role a reflected one.
 //   - The dialer proves itself first. So nobody can get a proof from a node by dialing it, to
 //     guess a weak secret from. Gossip does offer that: it answers anybody with an error that
 //     is encrypted with a key derived from the secret.
 //   - The address stops a relay: a node that was tricked into dialing an attacker proves nothing
 //     that another node would accept.
-//   - With TLS a proof is valid for one session only. Without TLS, an attacker who can change
-//     packets can take over a connection after the proof.
+//   - A proof is valid for one TLS session only, so nobody can sit between the two ends.
 const (
 	kindProof    byte = 'P'
 	proofVersion byte = 1
@@ -72,12 +75,12 @@ func (k *keyring) refusal(why *ProofError) *ProofError {
 
 // A talk is what both sides know about the connection, and sign.
 type talk struct {
-	dialer, acceptor [nonceSize]byte // their nonces
-	binding          []byte          // to the TLS session, empty without TLS
-	addr             string          // that was dialed
+	dialer, acceptor nonce  // zero after an offer
+	binding          []byte // to the TLS session, empty without TLS
+	addr             string // that was dialed
 }
 
-func newNonce() (n [nonceSize]byte) {
+func newNonce() (n nonce) {
 	rand.Read(n[:])
 	return n
 }
@@ -85,11 +88,11 @@ func newNonce() (n [nonceSize]byte) {
 // bindingOf returns bytes that both ends derive from the TLS session, and that differ for each
 // session. They are empty without TLS.
 func bindingOf(conn net.Conn) ([]byte, error) {
-	session, ok := conn.(*tls.Conn)
+	s, ok := conn.(session)
 	if !ok {
 		return nil, nil
 	}
-	state := session.ConnectionState()
+	state := s.ConnectionState()
 	return state.ExportKeyingMaterial(bindingLabel, nil, sha256.Size)
 }
 
@@ -104,32 +107,14 @@ func (t *talk) proof(key []byte, role byte) []byte {
 	return h.Sum(nil)
 }
 
-// prove is the dialer's side: it proves itself to the node at addr and checks that node's proof.
-func prove(conn net.Conn, addr string, key []byte) (err error) {
-	if len(addr) > maxText {
-		return fmt.Errorf("address of %d bytes exceeds %d", len(addr), maxText)
-	}
-	t := talk{dialer: newNonce(), addr: addr}
-	if t.binding, err = bindingOf(conn); err != nil {
-		return err
-	}
-	if _, err := conn.Write(append([]byte{kindProof, proofVersion}, t.dialer[:]...)); err != nil {
-		return err
-	}
-	if err := readStatus(conn, helloChallenge); err != nil {
-		// A version without proofs hangs up on the first byte.
-		if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
-			return errHungUp
-		}
-		return err
-	}
-	if _, err := io.ReadFull(conn, t.acceptor[:]); err != nil {
-		return err
-	}
-	said := append([]byte{byte(len(addr))}, addr...)
-	if _, err := conn.Write(append(said, t.proof(key, roleDialer)...)); err != nil {
-		return err
-	}
+// appendClaim appends the dialer's proof, with the address before it.
+func (t *talk) appendClaim(b, key []byte) []byte {
+	b = append(append(b, byte(len(t.addr))), t.addr...)
+	return append(b, t.proof(key, roleDialer)...)
+}
+
+// checkAnswer reads what the acceptor says to the dialer's proof.
+func (t *talk) checkAnswer(conn net.Conn, key []byte) error {
 	if err := readStatus(conn, helloProved); err != nil {
 		if refused := (*RefusedError)(nil); errors.As(err, &refused) {
 			err = fmt.Errorf("%w: %w", errNotTaken, refused)
@@ -146,27 +131,69 @@ func prove(conn net.Conn, addr string, key []byte) (err error) {
 	return nil
 }
 
-// checkProof is the acceptor's side, after the first byte. If the secrets are optional and the
-// dialer shares none, it returns false and no error, and the dialer decides whether to go on.
-func (m *Mux) checkProof(conn net.Conn) (proved bool, err error) {
+// proveByNonces is the dialer's side of the exchange with nonces. If start is an offer, key may be nil,
+// and the error errAccepted.
+func proveByNonces(conn net.Conn, addr string, key []byte, start nonce) (err error) {
+	t := talk{dialer: start, addr: addr}
+	if t.binding, err = bindingOf(conn); err != nil {
+		return err
+	}
+	if _, err := conn.Write(append([]byte{kindProof, proofVersion}, t.dialer[:]...)); err != nil {
+		return err
+	}
+	if err := readStatus(conn, helloChallenge); err != nil {
+		// A version without proofs hangs up on the first byte.
+		if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
+			return errHungUp
+		}
+		return err
+	}
+	if _, err := io.ReadFull(conn, t.acceptor[:]); err != nil {
+		return err
+	}
+	if key == nil {
+		return errNeedsProof
+	}
+	if _, err := conn.Write(t.appendClaim(nil, key)); err != nil {
+		return err
+	}
+	return t.checkAnswer(conn, key)
+}
+
+// readProofStart returns the dialer's nonce. The first byte has been read.
+func readProofStart(conn net.Conn) (nonce, error) {
 	var start [1 + nonceSize]byte
 	if _, err := io.ReadFull(conn, start[:]); err != nil {
-		return false, err
+		return nonce{}, err
 	}
-	ring := m.opts.Secrets.current()
-	if len(ring.keys) == 0 {
+	if start[0] != proofVersion {
+		return nonce{}, refuse(conn, fmt.Errorf("this node uses version %d of peer authentication, not %d; upgrade the older node", proofVersion, start[0]))
+	}
+	return nonce(start[1:]), nil
+}
+
+// challenge is the acceptor's side of the exchange with nonces, after the dialer's. See checkProof for the result.
+func (m *Mux) challenge(conn net.Conn, start nonce) (proved bool, err error) {
+	if len(m.opts.Secrets.current().keys) == 0 {
 		_, err := conn.Write([]byte{helloNoSecret})
 		return false, err
 	}
-	if start[0] != proofVersion {
-		return false, refuse(conn, fmt.Errorf("this node uses version %d of peer authentication, not %d; upgrade the older node", proofVersion, start[0]))
+	t := talk{dialer: start, acceptor: newNonce()}
+	if _, err := conn.Write(append([]byte{helloChallenge}, t.acceptor[:]...)); err != nil {
+		return false, err
 	}
-	t := talk{dialer: [nonceSize]byte(start[1:]), acceptor: newNonce()}
+	return m.checkProof(conn, t)
+}
+
+// checkProof reads the dialer's proof and answers it. If the secrets are optional and the dialer shares
+// none, it returns false and no error, and the dialer decides whether to go on.
+func (m *Mux) checkProof(conn net.Conn, t talk) (proved bool, err error) {
+	ring := m.opts.Secrets.current()
 	if t.binding, err = bindingOf(conn); err != nil {
 		return false, err
 	}
-	if _, err := conn.Write(append([]byte{helloChallenge}, t.acceptor[:]...)); err != nil {
-		return false, err
+	if t.binding == nil && t.acceptor == (nonce{}) { // nothing would be fresh
+		return false, refuse(conn, errors.New("a proof after an offer needs TLS"))
 	}
 	if t.addr, err = readText(conn); err != nil {
 		return false, err
@@ -182,7 +209,7 @@ func (m *Mux) checkProof(conn net.Conn) (proved bool, err error) {
 		}
 	}
 	switch {
-	case key == nil && ring.optional:
+	case key == nil && (ring.optional || len(ring.keys) == 0):
 		_, err := conn.Write([]byte{helloNoSecret})
 		return false, err
 	case key == nil:

@@ -2,7 +2,6 @@ package transport
 
 import (
 	"bufio"
-	"crypto/tls"
 	"net"
 	"runtime"
 	"sync"
@@ -231,16 +230,7 @@ func (w *wire) close() {
 		return
 	}
 	close(w.done)
-	hangUp(w.conn)
-}
-
-// hangUp closes a connection at once. Closing a TLS session would first try to send an alert,
-// for up to five seconds, to a peer that may be dead.
-func hangUp(conn net.Conn) {
-	if session, ok := conn.(*tls.Conn); ok {
-		conn = session.NetConn()
-	}
-	conn.Close()
+	w.conn.Close()
 }
 
 // A patient reader fails if no byte comes for that long. A large frame may take longer in all.

@@ -199,17 +199,12 @@ func (g *Gossip) SetMeta(m Meta) error {
 // Peers returns all other nodes, sorted by ID, even those that do not answer any more.
 func (g *Gossip) Peers() []Peer { return g.peers.list() }
 
-// Twin returns the peer address of another node with this node's ID that was heard of since the last call, or "".
-// That is usually this node's former process.
-func (g *Gossip) Twin() string {
-	if addr := g.peers.twin.Swap(nil); addr != nil {
-		return *addr
-	}
-	return ""
-}
-
 // Searched reports whether each join address has been tried once.
 func (g *Gossip) Searched() bool { return g.join.searched.Load() }
+
+// Quorate reports whether most of the nodes at the join addresses, counting this one, answered at the
+// last attempt to join.
+func (g *Gossip) Quorate() bool { return g.join.quorate.Load() }
 
 // Mismatched reports whether, at the last attempt to join, one of the join addresses answered in
 // clear text although this node encrypts, or the other way round.

@@ -2,6 +2,8 @@ package gossip
 
 import (
 	"bytes"
+	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"log/slog"
@@ -11,6 +13,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/trivetdb/trivet/node/internal/host"
 )
 
 // hangGuard ends a wait for what should have come long ago.
@@ -174,6 +178,38 @@ func (l *lockedBuffer) warnings() *slog.Logger {
 // misses returns how often a node has logged that it cannot join a target.
 func (l *lockedBuffer) misses() int { return strings.Count(l.String(), "has not found") }
 
+// Most of the nodes at the join addresses must answer. A name's addresses of the other IP version are not nodes.
+func TestQuorate(t *testing.T) {
+	other := mustStart(t, Options{ID: "b-1", Bind: "127.0.0.1:0"}).Addr()
+	_, port, _ := net.SplitHostPort(other)
+	machine := *host.OS
+	machine.Lookup = func(_ context.Context, name string) ([]net.IPAddr, error) {
+		if name != "dual" {
+			return nil, errors.New("no such host")
+		}
+		return []net.IPAddr{{IP: net.IPv6loopback}, {IP: net.IPv4(127, 0, 0, 1)}}, nil
+	}
+	for i, test := range []struct {
+		join []string
+		want bool
+	}{
+		{nil, true},
+		{[]string{"127.0.0.1:1"}, false},
+		{[]string{"unknown:1"}, false},
+		{[]string{other, "127.0.0.1:1"}, true},
+		{[]string{other, "127.0.0.1:1", "unknown:1"}, false},
+		{[]string{"dual:" + port, "127.0.0.1:1"}, true},
+	} {
+		g := mustStart(t, Options{ID: fmt.Sprint("a-", i), Bind: "127.0.0.1:0", Join: test.join, Host: &machine})
+		for !g.Searched() {
+			time.Sleep(time.Millisecond)
+		}
+		if g.Quorate() != test.want {
+			t.Errorf("with %v: %v", test.join, !test.want)
+		}
+	}
+}
+
 // A name among the targets that stands for the node itself is no one to join.
 func TestOwnAddress(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -188,7 +224,7 @@ func TestOwnAddress(t *testing.T) {
 		t.Errorf("bound to %s, not %s", a.Addr(), addr)
 	}
 	j := &joiner{targets: []string{addr, "127.0.0.1:1", "127.0.0.1:1"}, self: a.advertised()}
-	if addrs, errs := j.resolve(); len(addrs) != 1 || addrs[0] != "127.0.0.1:1" || errs != nil {
+	if addrs, _, errs := j.resolve(); len(addrs) != 1 || addrs[0] != "127.0.0.1:1" || errs != nil {
 		t.Errorf("would join %v, %v", addrs, errs)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"slices"
 	"sort"
 	"strconv"
 	"strings"
@@ -36,6 +37,7 @@ type joiner struct {
 	last       string      // what was last logged
 	mismatched atomic.Bool // see Gossip.Mismatched
 	searched   atomic.Bool // see Gossip.Searched
+	quorate    atomic.Bool // see Gossip.Quorate
 }
 
 // keyErrors are memberlist's errors for a node with other keys. It exports no values for them.
@@ -79,7 +81,9 @@ func (j *joiner) run(ctx context.Context) {
 // round joins all targets that are not known to be alive, and reports whether none is
 // missing then.
 func (j *joiner) round(ctx context.Context) bool {
-	addrs, errs := j.resolve()
+	addrs, counted, errs := j.resolve()
+	silent := len(errs) // names without an address
+	nodes := 1 + len(counted) + silent
 	j.peers.name(addrs)
 	targets, moved := len(addrs), j.peers.sought()
 	addrs = append(addrs, moved...)
@@ -93,9 +97,13 @@ func (j *joiner) round(ctx context.Context) bool {
 			mismatch, why := explain(err)
 			errs = append(errs, fmt.Errorf("join %s: %w", addr, why))
 			mismatched = mismatched || mismatch && i < targets // only the operator's addresses count
+			if counted[addr] {
+				silent++
+			}
 		}
 	}
 	j.mismatched.Store(mismatched)
+	j.quorate.Store(2*silent < nodes)
 	j.searched.Store(true)
 	if ctx.Err() == nil {
 		j.report(errs)
@@ -106,10 +114,12 @@ func (j *joiner) round(ctx context.Context) bool {
 
 // resolve returns the addresses of all targets except this node's own, each once. memberlist
 // alone would first ask the name server for all records over TCP, which some never answer.
-func (j *joiner) resolve() (addrs []string, errs []error) {
+//
+// Counted has those that stand for a node each: of a name with IPv4 and IPv6 addresses, only one kind.
+func (j *joiner) resolve() (addrs []string, counted map[string]bool, errs []error) {
 	ctx, cancel := context.WithTimeout(context.Background(), lookupTime)
 	defer cancel()
-	seen := map[string]bool{j.self: true}
+	seen, counted := map[string]bool{j.self: true}, map[string]bool{}
 	for _, target := range j.targets {
 		host, port, err := split(target)
 		if err != nil {
@@ -123,16 +133,25 @@ func (j *joiner) resolve() (addrs []string, errs []error) {
 				continue
 			}
 		}
+		family := ips[0]
+		if i := slices.IndexFunc(ips, func(ip string) bool { return isIPv6(ip) == strings.HasPrefix(j.self, "[") }); i >= 0 {
+			family = ips[i]
+		}
 		for _, ip := range ips {
 			addr := net.JoinHostPort(ip, strconv.Itoa(port))
 			if !seen[addr] {
 				seen[addr] = true
 				addrs = append(addrs, addr)
 			}
+			if addr != j.self && isIPv6(ip) == isIPv6(family) {
+				counted[addr] = true
+			}
 		}
 	}
-	return addrs, errs
+	return addrs, counted, errs
 }
+
+func isIPv6(ip string) bool { return strings.Contains(ip, ":") }
 
 // report logs what is wrong when that has changed, not at each attempt.
 func (j *joiner) report(errs []error) {

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"sort"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -32,7 +31,6 @@ const followFor = 30 * time.Second
 // memberlist calls it with a lock held, so nothing here may call memberlist.
 type peers struct {
 	self string
-	twin atomic.Pointer[string] // see Gossip.Twin
 
 	mu    sync.Mutex
 	known map[string]*peer     // by memberlist's name, which is raft's ID
@@ -66,10 +64,6 @@ func (p *peers) NotifyLeave(n *memberlist.Node) { p.note(n, false) }
 // appears, and memberlist would only notice at its next full exchange.
 func (p *peers) NotifyConflict(n, other *memberlist.Node) {
 	if n.Name == p.self {
-		var m Meta
-		if json.Unmarshal(other.Meta, &m) == nil {
-			p.twin.Store(&m.Peer)
-		}
 		return
 	}
 	p.mu.Lock()

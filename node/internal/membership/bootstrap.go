@@ -23,7 +23,7 @@ type PromiseRequest struct{ Cluster, Coordinator string }
 // created at once.
 func (m *Membership) bootstrap(ctx context.Context) {
 	expect := m.cfg.Self.Expect
-	if expect == 0 || m.lostData() || !m.cfg.Gossip.Searched() { // a join address may yet lead to a cluster
+	if expect == 0 || m.lostData() || !m.cfg.Gossip.Quorate() { // the nodes that do not answer may be a cluster
 		return
 	}
 	fresh := []gossip.Meta{m.meta()}

@@ -217,9 +217,7 @@ func (n *fakeNode) SetMeta(m gossip.Meta) error {
 	return nil
 }
 
-func (n *fakeNode) Searched() bool { return true }
-func (n *fakeNode) Twin() string   { return "" }
-func (n *fakeNode) Life() uint32   { return 1 }
+func (n *fakeNode) Quorate() bool { return true }
 
 func (n *fakeNode) Peers() []gossip.Peer {
 	return locked(n.w, func() (peers []gossip.Peer) {

@@ -2,7 +2,8 @@
 // from fresh nodes, admits and removes members, and raises the cluster's level once all of them
 // know a higher one.
 //
-// Gossip only finds nodes. Who is a member is decided by the Raft log alone.
+// Gossip only finds nodes. Who is a member is decided by the Raft log alone, and which process
+// speaks for a member by the [AddressBook].
 package membership
 
 import (
@@ -49,8 +50,7 @@ type Replica interface {
 // Gossip is a gossip.Gossip.
 type Gossip interface {
 	Peers() []gossip.Peer
-	Searched() bool
-	Twin() string
+	Quorate() bool
 	SetMeta(gossip.Meta) error
 }
 
@@ -59,7 +59,6 @@ type Store interface {
 	Identity() store.Identity
 	Adopt(cluster, coordinator string) error
 	Aside() []string
-	Life() uint32
 }
 
 // Config is what a Membership needs. All fields but Quarantined are required.
@@ -81,8 +80,6 @@ type Config struct {
 
 	// Decommission is called once if an operator removes this node. It must not block.
 	Decommission func()
-	// Fail ends the process. It must not block.
-	Fail func(error)
 	// Quarantined reports whether this node has diverged, and is about to discard its data.
 	Quarantined func() bool
 }
@@ -129,7 +126,6 @@ const period = 200 * time.Millisecond
 // Start begins to look for a cluster.
 func (m *Membership) Start(tasks *task.Group) {
 	tasks.Go(m.maintain)
-	tasks.Every(period, m.yieldToTwin)
 	tasks.Every(period, m.raiseLevel)
 	tasks.Every(period, m.publishMemory)
 }
@@ -156,6 +152,9 @@ func (m *Membership) WhyOutside() string {
 	}
 	if m.lostData() && len(m.cfg.Store.Aside()) > 0 {
 		return "its data was damaged and has been set aside; the node is waiting to join its cluster as a new member"
+	}
+	if m.cfg.Self.Expect > 0 && !m.cfg.Gossip.Quorate() {
+		return "the node is in no cluster, and creates none until most of the nodes in --join answer"
 	}
 	return "the node is in no cluster"
 }

@@ -42,7 +42,7 @@ func (m *Membership) move(ctx context.Context, member peer.Member, addr string) 
 		return nil
 	}
 	if m.occupies(ctx, member) {
-		return fmt.Errorf("%s is already running at %s: keep the copy of its data directory that was in use last, and delete the other", member.Name, member.Addr)
+		return fmt.Errorf("%s is already running at %s, so this data directory is a copy: start this node with an empty one", member.Name, member.Addr)
 	}
 	if err := m.vacate(ctx, addr); err != nil {
 		return err
@@ -64,20 +64,4 @@ func (m *Membership) vacate(ctx context.Context, addr string) error {
 		return m.cfg.Group.Add(old.ID, "(unknown address of "+old.Name+")")
 	}
 	return nil
-}
-
-// yieldToTwin ends this process if another runs on a copy of its data directory, and has a longer log or, with the
-// same log, has started first. The two would vote and acknowledge writes as one member.
-func (m *Membership) yieldToTwin(ctx context.Context) {
-	addr := m.cfg.Gossip.Twin()
-	if addr == "" || addr == m.cfg.Self.Addr {
-		return
-	}
-	s, err := m.cfg.Peers.Peek(ctx, peer.Member{ID: m.cfg.Self.ID, Addr: addr})
-	if err != nil || s.Peer == m.cfg.Self.Addr {
-		return
-	}
-	if own := m.cfg.Group.LastIndex(); own < s.LastIndex || own == s.LastIndex && s.Life <= m.cfg.Store.Life() {
-		m.cfg.Fail(fmt.Errorf("%s is already running at %s, on a copy of this data directory: keep that one, and delete this one", m.cfg.Self.Name, addr))
-	}
 }

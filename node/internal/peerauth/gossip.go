@@ -45,8 +45,8 @@ func StartGossip(k *Keyring, opts gossip.Options) (*Gossip, error) {
 // Peers returns the other nodes.
 func (g *Gossip) Peers() []gossip.Peer { return g.running.Load().Peers() }
 
-// Twin is gossip.Gossip.Twin.
-func (g *Gossip) Twin() string { return g.running.Load().Twin() }
+// Quorate is gossip.Gossip.Quorate.
+func (g *Gossip) Quorate() bool { return g.running.Load().Quorate() }
 
 // Searched is gossip.Gossip.Searched.
 func (g *Gossip) Searched() bool { return g.running.Load().Searched() }

@@ -1,0 +1,44 @@
+package transport
+
+import (
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"math/big"
+	"net"
+)
+
+// A session is a TLS connection between nodes.
+type session struct{ *tls.Conn }
+
+// Close closes the connection at once. TLS would first try to send an alert, for up to five
+// seconds, to a peer that may be dead.
+func (s session) Close() error { return s.NetConn().Close() }
+
+// anonymousClient begins TLS without checking the server's certificate. The proof of the secret,
+// which is valid for this session only, authenticates both ends instead.
+func anonymousClient(conn net.Conn) session {
+	return session{tls.Client(conn, &tls.Config{MinVersion: tls.VersionTLS13, InsecureSkipVerify: true, DynamicRecordSizingDisabled: true})}
+}
+
+// newAnonymousServer returns the configuration for the other end. Its key is random: one that came
+// from the secret would let anybody who dials guess the secret offline.
+func newAnonymousServer() (*tls.Config, error) {
+	public, private, err := ed25519.GenerateKey(rand.Reader)
+	if err != nil {
+		return nil, fmt.Errorf("make a TLS key: %w", err)
+	}
+	template := &x509.Certificate{SerialNumber: big.NewInt(1)}
+	der, err := x509.CreateCertificate(rand.Reader, template, template, public, private)
+	if err != nil {
+		return nil, fmt.Errorf("make a TLS certificate: %w", err)
+	}
+	return &tls.Config{
+		MinVersion:                  tls.VersionTLS13,
+		Certificates:                []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: private}},
+		SessionTicketsDisabled:      true,
+		DynamicRecordSizingDisabled: true,
+	}, nil
+}
