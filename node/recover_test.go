@@ -106,12 +106,14 @@ func (c *cluster) restartAllWith(m *member, cluster string) {
 func TestRecoverShutsOutOldCluster(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
-		c := startCluster(t, 3, nil)
+		c := startCluster(t, 5, nil)
 		stays, m := c.members[0], c.members[1]
-		c.settled()
-		c.members[2].kill()
+		c.lead(m)
+		m.must("SET", "k", "v")
+		for _, other := range c.members[2:] {
+			other.kill()
+		}
 		m.kill()
-		until(t, "the leader steps down", func() bool { return !stays.group.Leads() })
 		go func() {
 			for call := stays.links.call; t.Context().Err() == nil; time.Sleep(10 * time.Millisecond) {
 				if _, err := call(t.Context(), "b:1", []byte{peer.CallStatus}); err == nil {
@@ -124,5 +126,98 @@ func TestRecoverShutsOutOldCluster(t *testing.T) {
 		m.conf.Recover = m.host + ":once"
 		m.start()
 		c.leaderOf(m)
+	})
+}
+
+// Without a leader, a recovery is still refused if the nodes that run can elect one, or one has newer data.
+func TestRecoverBesideSurvivor(t *testing.T) {
+	t.Parallel()
+	for size, want := range map[int]string{3: "2 of the 3 voters are running", 5: "has newer data"} {
+		t.Run(want, func(t *testing.T) {
+			simulate(t, func(t *testing.T) {
+				c := startCluster(t, size, nil)
+				leader := c.settled()
+				m, was := c.others(leader)[0], leader.dir.Identity().Cluster
+				m.stop()
+				leader.must("SET", "k", "v")
+				for _, other := range c.others(leader)[1:] {
+					other.kill()
+				}
+				until(t, "the leader steps down", func() bool { return !leader.Leads() })
+				m.conf.Recover = m.host + ":once"
+				if n, err := m.open(m.conf); err == nil || !strings.Contains(err.Error(), want) {
+					m.Node = n
+					t.Fatalf("the recovery: %v", err)
+				}
+				for _, other := range c.others(leader) {
+					other.start()
+				}
+				if c.settled(); m.dir.Identity().Cluster != was || m.must("GET", "k") != "v" {
+					t.Error("the node has not rejoined")
+				}
+			})
+		})
+	}
+}
+
+// The other members return with their disks after a recovery. They do not go on as a second cluster, even
+// while the recovered node is down, but one of them can be recovered instead.
+func TestRecoverStopsOldMembers(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		c := startCluster(t, 3, nil)
+		m, old := c.members[0], c.members[1:]
+		for _, m := range c.members {
+			m.kill()
+		}
+		m.conf.Recover = m.host + ":once"
+		m.start()
+		for _, o := range old {
+			o.start()
+		}
+		for _, o := range old {
+			until(t, "an old member exits", func() bool { return len(o.Fatal()) > 0 })
+			o.kill()
+		}
+		m.kill()
+		for _, o := range old {
+			if n, err := o.open(o.conf); err == nil || !strings.Contains(err.Error(), "was replaced") {
+				o.Node = n
+				t.Fatalf("an old member starts again: %v", err)
+			}
+		}
+		old[0].conf.Recover = old[0].host + ":instead"
+		old[0].start()
+		c.leaderOf(old[0]).must("SET", "k", "v")
+	})
+}
+
+// A node that may create a cluster alone loses its disk, and is the first to start after a power failure.
+func TestFounderWaitsForJoinAddresses(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		c := startCluster(t, 1, nil)
+		for range 2 {
+			c.add(func(*Config) {}).start()
+		}
+		c.settled().must("SET", "k", "v")
+		c.sameState()
+		for _, m := range c.members {
+			m.kill()
+		}
+		joinEachOther(c.members)
+		founder := c.members[0]
+		founder.machine.ReplaceDisk()
+		founder.start()
+		never(t, "it has created a second cluster", 20*time.Second, founder.inConfiguration)
+		if _, body := founder.ready(); !strings.Contains(body, "--join") {
+			t.Errorf("it says: %s", body)
+		}
+		for _, m := range c.others(founder) {
+			m.start()
+		}
+		if c.settled(); founder.must("GET", "k") != "v" {
+			t.Error("it has not rejoined")
+		}
 	})
 }

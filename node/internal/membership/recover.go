@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -24,14 +25,14 @@ type Recovery struct {
 	Token   string
 	Dir     *store.Dir
 	Peers   *peer.Directory
-	Members func() ([]peer.Member, error) // the nodes that may lead its cluster
+	Members func() ([]peer.Member, error) // the stored members, and as non-voters the others that gossip finds
 	Rewrite func() error                  // replica.Recover
 	Log     *slog.Logger
 }
 
 // Run recovers, if the token names this node and was not used before. Each step can be repeated after a crash.
 //
-// A token is also used up if the node is fresh or its cluster has a leader. Otherwise the node would leave that
+// A token is also used up if the node is fresh or the recovery is refused. Otherwise the node would leave its
 // cluster at a later start.
 func (r Recovery) Run() error {
 	if name, ok := RecoverName(r.Token); !ok {
@@ -56,7 +57,7 @@ func (r Recovery) Run() error {
 		r.Log.Warn("there is nothing to recover: the data directory is new", "recover", r.Token)
 		return r.Dir.SetRecovered(r.Token)
 	}
-	if err := r.checkNoLeader(); err != nil {
+	if err := r.checkNeeded(); err != nil {
 		return err
 	}
 	if err := r.Rewrite(); err != nil {
@@ -73,23 +74,53 @@ func (r Recovery) Run() error {
 	return nil
 }
 
-func (r Recovery) checkNoLeader() error {
+// checkNeeded refuses a recovery that would split the cluster, or lose entries that another node has.
+func (r Recovery) checkNeeded() error {
 	members, err := r.Members()
 	if err != nil {
-		return fmt.Errorf("look for a leader before the recovery: %w", err)
+		return fmt.Errorf("look for other members before the recovery: %w", err)
 	}
-	leaders := peer.Gather(string(r.Dir.RaftID()), members, func(m peer.Member) (string, bool) {
+	term, index, err := r.Dir.LastEntry()
+	if err != nil {
+		return fmt.Errorf("read the end of the log: %w", err)
+	}
+	own := peer.Status{LastTerm: term, LastIndex: index}
+	own.ID = string(r.Dir.RaftID())
+	answers := peer.Gather(own.ID, members, func(m peer.Member) (peer.Status, bool) {
 		s, err := r.Peers.Peek(context.Background(), m)
-		return m.Name, err == nil && s.Role == "leader"
+		return s, err == nil
 	})
-	if len(leaders) == 0 {
+	why := objection(own, members, answers)
+	if why == "" {
 		return nil
 	}
 	if err := r.Dir.SetRecovered(r.Token); err != nil {
 		return fmt.Errorf("record the refused recovery: %w", err)
 	}
-	return fmt.Errorf("--recover is refused, because %s leads this node's cluster. Start this node again to rejoin it. "+
-		"To recover anyway, stop the other nodes and use a new token", leaders[0])
+	return fmt.Errorf("--recover is refused, because %s. To recover this node anyway, stop the other nodes and use a new token", why)
+}
+
+// objection returns why a node must not be recovered and what to do instead, or "".
+func objection(own peer.Status, members []peer.Member, answers []peer.Status) string {
+	running := map[string]bool{own.ID: true}
+	newest := own
+	for _, s := range answers {
+		if s.Role == "leader" {
+			return s.Name + " leads this node's cluster. Start this node again to rejoin it"
+		}
+		running[s.ID] = true
+		if cmp.Or(cmp.Compare(s.LastTerm, newest.LastTerm), cmp.Compare(s.LastIndex, newest.LastIndex)) > 0 {
+			newest = s
+		}
+	}
+	voters, present := peer.CountVoters(members, func(m peer.Member) bool { return running[m.ID] })
+	switch {
+	case voters > 1 && present > voters/2:
+		return fmt.Sprintf("%d of the %d voters are running, which is a quorum. Start this node again to rejoin them", present, voters)
+	case newest.ID != own.ID:
+		return newest.Name + " has newer data. Recover that node instead"
+	}
+	return ""
 }
 
 func shortHash(s string) string {
