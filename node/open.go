@@ -205,6 +205,7 @@ func (n *Node) start(l listeners) (err error) {
 	if n.cfg.intercept != nil {
 		n.cfg.intercept(n.links.router)
 	}
+	n.external.keys.start(n.tasks, n.links)
 	n.links.mux.Serve(n.links.router.Serve)
 	n.replica.Start()
 	n.links.book.Start(n.tasks)
