@@ -96,7 +96,7 @@ func testRestored(t *testing.T, path string) {
 	leader := c.Settled()
 	down := c.Others(leader)[1]
 	down.Stop()
-	mustCall(t, "restore", path, "--addr", c.Others(leader)[0].Redis)
+	mustCall(t, "restore", path, "--users", "--addr", c.Others(leader)[0].Redis)
 	for i, n := range []*cluster.Node{leader, c.Others(leader)[0]} {
 		writeKeys(t, n, fmt.Sprint("after", i), 20)
 	}

@@ -87,7 +87,7 @@ func TestStandby(t *testing.T) {
 	if err := os.WriteFile(password, []byte("\ufeffsecret\r\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	second := cluster.Start(t, 1, "--standby-of", a.Redis, "--primary-user", "standby", "--primary-password-file", password)
+	second := cluster.Start(t, 1, "--standby-of", a.Redis, "--standby-users", "yes", "--primary-user", "standby", "--primary-password-file", password)
 	b := second.Nodes[0]
 	await(t, second, b, "INFO replication", "link_state:up")
 	do(t, a, "QUEUE ADD jobs three DELAY 9000000")
@@ -235,8 +235,8 @@ func TestRestoreLooksFirst(t *testing.T) {
 	_, errs, _ := cluster.Run(t, "restore", file, "--addr", other.Redis)
 	want(t, errs, "libraries that the backup lacks")
 	want(t, do(t, other, "FUNCTION LIST"), "own")
-	want(t, trivet(t, other, "import", "--follow", "--replace", "--dry-run", "redis://"+n.Redis), `the users "app"`)
-	want(t, trivet(t, other, "restore", file, "--force"), `This deletes the users "app"`)
+	want(t, trivet(t, other, "import", "--follow", "--replace", "--users", "--dry-run", "redis://"+n.Redis), `the users "app"`)
+	want(t, trivet(t, other, "restore", file, "--force", "--users"), `This deletes the users "app"`)
 	log, _ := os.ReadFile(n.Log)
 	want(t, string(log), "a backup was not restored")
 }
