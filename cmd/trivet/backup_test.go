@@ -230,8 +230,7 @@ func TestIncompleteRDBFileNeedsForce(t *testing.T) {
 	c.Leveled()
 	n, path := c.Nodes[0], filepath.Join(t.TempDir(), "dump.rdb")
 	args := []string{"backup", "--format", "rdb", "--addr", n.Redis, "--output"}
-	mustCall(t, append(args, path)...)
-	complete, _ := os.ReadFile(path)
+	mustCall(t, append(args, path+".complete")...)
 	client := n.Client()
 	defer client.Close()
 	client.Set(t.Context(), "key", "value", 0)
@@ -243,8 +242,8 @@ func TestIncompleteRDBFileNeedsForce(t *testing.T) {
 			t.Errorf("--output %s: status %d, %s", output, status, errs)
 		}
 	}
-	if now, _ := os.ReadFile(path); !bytes.Equal(now, complete) {
-		t.Error("the older file was replaced")
+	if files, _ := os.ReadDir(filepath.Dir(path)); len(files) != 1 {
+		t.Errorf("want only the complete file, got %v", files)
 	}
 	if _, errs, status := cluster.Run(t, append(args, path, "--force")...); status != 0 || !strings.Contains(errs, "jobs: 1") {
 		t.Errorf("--force: status %d, %s", status, errs)

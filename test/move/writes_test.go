@@ -151,6 +151,7 @@ func TestWayBackLeavesNothingBehind(t *testing.T) {
 	if reply := raw.Connect(t, node.Classic).Do("ADD", "2099-01-01 00:00:00", "job"); reply.IsError() {
 		t.Fatal(reply.Str)
 	}
+	reference.Until(t, "Redis has the flush", func(context.Context) bool { return len(theirs.data()) == 0 })
 	refused(t, []*side{ours, theirs}, "scheduled jobs: 1", "cutover", theirs.url(), "--back")
 	trivet(t, ours.server, "cutover", theirs.url(), "--back", "--force").want(t, 0, "lacks leased, delayed or scheduled jobs: 1")
 }
