@@ -140,9 +140,10 @@ func TestDamagedBlockAtStart(t *testing.T) {
 		m.kill()
 		m.damageCold(4)
 		m.start()
-		c.settled()
-		if c.sameState(); m.id() == id {
-			t.Error("the node has kept its data")
+		if m.dir.StateDamage() == nil || m.id() != id {
+			t.Errorf("%s has become %s, with the damage %v", id, m.id(), m.dir.StateDamage())
 		}
+		c.recovered()
+		c.sameState()
 	})
 }

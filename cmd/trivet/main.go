@@ -89,7 +89,7 @@ func rootCommand() *cobra.Command {
 			retryCommand(), runNowCommand(), deleteCommand(), moveCommand(), purgeCommand(), pauseCommand(), resumeCommand(), limitCommand(),
 		}},
 		{"Manage a cluster", []*cobra.Command{membersCommand(), transferCommand(), kubernetesCommand()}},
-		{"Back up and import data", []*cobra.Command{backupCommand(), restoreCommand(), importCommand()}},
+		{"Back up and import data", []*cobra.Command{backupCommand(), restoreCommand(), importCommand(), droppedCommand()}},
 		{"Move between servers", []*cobra.Command{verifyCommand(), cutoverCommand(), promoteCommand()}},
 		{otherCommands, []*cobra.Command{contextCommand(), docsCommand(), versionCommand()}},
 	} {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -124,9 +125,11 @@ func TestCopyOfOnlyVoter(t *testing.T) {
 	}
 	c.Nodes[1].Start()
 	c.Nodes[2].Start()
+	var kept []string
 	c.Until("the copy is replaced", cluster.Patience, func(ctx context.Context) bool {
 		s, err := first.Status(ctx)
-		return err == nil && len(s.Members) == 3 && s.Node.EvidenceTime != 0
+		kept, _ = filepath.Glob(filepath.Join(old, "dropped-*.backup"))
+		return err == nil && len(s.Members) == 3 && len(kept) == 1
 	})
 	c.Settled()
 	c.SameState()
@@ -135,7 +138,7 @@ func TestCopyOfOnlyVoter(t *testing.T) {
 	if got, err := conn.LLen(t.Context(), "alist").Result(); err != nil || got != 200 {
 		t.Errorf("%d elements, %v", got, err)
 	}
-	if out, errs, status := cluster.Run(t, "backup", "--verify", old+"/evidence/state.backup"); status != 0 {
+	if out, errs, status := cluster.Run(t, "backup", "--verify", kept[0]); status != 0 {
 		t.Errorf("what the copy accepted is not kept: %s%s", out, errs)
 	}
 }

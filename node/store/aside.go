@@ -46,7 +46,7 @@ func openAnew(opts Options, damage error) (*Dir, error) {
 	return d, err
 }
 
-// setAside moves all but the identity, the lock, the peer secrets and any evidence, and copies the
+// setAside moves all but the identity, the lock, the peer secrets, any evidence and backups of dropped entries, and copies the
 // identity. That stays in place until a new one replaces it. Without it the directory would look
 // like a new one, which may found another cluster.
 func setAside(files vfs.FS, path, to string, old Identity) error {
@@ -72,7 +72,7 @@ func setAside(files vfs.FS, path, to string, old Identity) error {
 		return err
 	}
 	for _, e := range entries {
-		if e.Name() == lockName || e.Name() == identityName || e.Name() == evidenceName || e.Name() == peerSecretsName || strings.HasPrefix(e.Name(), asideName) {
+		if e.Name() == lockName || e.Name() == identityName || e.Name() == evidenceName || e.Name() == peerSecretsName || strings.HasPrefix(e.Name(), asideName) || IsDropped(e.Name()) {
 			continue
 		}
 		if err := files.Rename(filepath.Join(path, e.Name()), filepath.Join(to, e.Name())); err != nil {

@@ -12,9 +12,9 @@ import (
 
 const coldName = "cold"
 
-// openCold opens the cold data with the segments of the newest snapshot, which verify has read.
-func (d *Dir) openCold(opts Options, manifest cold.Manifest) (err error) {
-	d.cold, err = cold.Open(cold.Options{
+// openCold opens the cold data with the segments of the newest snapshot.
+func (d *Dir) openCold(opts Options, manifest cold.Manifest, open func(cold.Options, cold.Manifest) (*cold.Store, error)) (err error) {
+	d.cold, err = open(cold.Options{
 		FS: d.files, Dir: d.at.join(coldName), SegmentSize: opts.Host.ColdSegmentSize, CacheBytes: int64(cost.CacheShare.Of(int(opts.Memory))),
 		Failed: func(err error) {
 			if failed := d.coldFailed.Load(); failed != nil {
@@ -50,14 +50,14 @@ func (d *Dir) Reserved() int64 {
 func (d *Dir) free(bytes int64) bool { return hasSpace(d.files, string(d.at), bytes) }
 
 // ExpectSnapshot prepares for a leader's snapshot of so many bytes, and returns those of its segments that
-// are missing. If they do not fit, it deletes what was set aside or kept as evidence: the leader has the data.
+// are missing. If they do not fit, it deletes what is damaged or kept as evidence: the leader has the data.
 // If that is not enough it fails, and outgrown says whether they would fit after Erase.
 func (d *Dir) ExpectSnapshot(index uint64, segments cold.Manifest, size int64) (missing cold.Manifest, outgrown bool, err error) {
 	missing, err = d.cold.Expect(index, segments)
 	if err == nil && d.free(missing.Bytes()+size+d.Reserved()) || err != nil && !noRoom(err) {
 		return missing, false, err
 	}
-	if err := errors.Join(d.DropAside(), d.files.RemoveAll(d.EvidencePath())); err != nil {
+	if err := errors.Join(d.DropAside(), d.dropDamagedState(), d.files.RemoveAll(d.EvidencePath())); err != nil {
 		return nil, false, err
 	}
 	missing, err = d.cold.Expect(index, segments)
@@ -67,7 +67,7 @@ func (d *Dir) ExpectSnapshot(index uint64, segments cold.Manifest, size int64) (
 		return missing, false, err
 	}
 	all, own := segments.Bytes()+size, d.cold.Stats().DiskBytes+d.NewestSnapshot().Size
-	return nil, d.free(max(segments.Bytes()+beyond-own, 0)),
+	return nil, d.stateDamage == nil && d.free(max(segments.Bytes()+beyond-own, 0)),
 		fmt.Errorf("no disk space for %d MB of the leader's data; enlarge this node's volume: %w", all>>20, syscall.ENOSPC)
 }
 

@@ -253,3 +253,29 @@ func TestDamageWhileOpen(t *testing.T) {
 	}
 	_ = f.Close()
 }
+
+// A directory of an earlier release has no copy of the snapshot's description. Its own counts if the checksum is right.
+func TestDamagedSnapshotWithoutCopy(t *testing.T) {
+	t.Parallel()
+	for offset, opens := range map[int]bool{0: false, sumSize: true} {
+		path := t.TempDir()
+		d := mustOpen(t, path, "a")
+		setTerm(t, d, 1)
+		state := filepath.Join(path, snapshotsName, storeSnapshot(t, d, 10, 1, "state"), "state.bin")
+		b, err := os.ReadFile(state)
+		if err != nil {
+			t.Fatal(err)
+		}
+		b[offset] ^= 1
+		if err := errors.Join(os.WriteFile(state, b, 0o600), d.stable.Set([]byte(snapshotKey), nil), d.Close()); err != nil {
+			t.Fatal(err)
+		}
+		d, err = Open(Options{Path: path, Name: "a", LogStore: testStore(t), Host: testHost()})
+		if (err == nil) != opens || opens && (d.StateDamage() == nil || d.SnapshotIndex() != 10) {
+			t.Fatalf("with byte %d flipped: %v", offset, err)
+		}
+		if opens {
+			mustClose(t, d)
+		}
+	}
+}

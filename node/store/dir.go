@@ -81,7 +81,11 @@ type Dir struct {
 	stable    *checkedStable
 	snapshots *checkedSnapshots
 	applying  *Applying
+	timeline  *timelineFile
 	version   string // of the program
+
+	stateDamage error                    // see StateDamage
+	dropped     atomic.Pointer[[]string] // see Dropped
 
 	cold       *cold.Store
 	coldFailed atomic.Pointer[func(error)]
@@ -96,11 +100,14 @@ type Dir struct {
 
 // Open opens the directory, or makes it, and begins the next life of its node. It returns
 // once everything that raft may read was read and checked. If something was damaged the
-// error wraps ErrDamaged.
+// error wraps ErrDamaged, unless it is only the state and the node has others to copy from; see StateDamage.
 func Open(opts Options) (*Dir, error) {
 	opts.Host = host.OrOS(opts.Host)
 	if opts.Log == nil {
 		opts.Log = slog.New(slog.DiscardHandler)
+	}
+	if findFork(opts.Host.FS, dirPath(opts.Path)).pending() { // nothing may go before its backup is written
+		return open(opts, nil)
 	}
 	if old := marked(opts, eraseName); old != nil {
 		return openErased(opts, old)
@@ -159,12 +166,16 @@ func open(opts Options, aside *Identity) (_ *Dir, err error) {
 	if err := d.openStores(opts, found); err != nil {
 		return nil, err
 	}
-	manifest, err := d.verify(found)
-	if err != nil {
+	if err := d.dropForked(); err != nil {
+		return nil, fmt.Errorf("drop the data that were kept as a backup: %w", err)
+	}
+	d.FindDropped()
+	if err := d.openData(opts, found); err != nil {
 		return nil, err
 	}
-	if err := d.openCold(opts, manifest); err != nil {
-		return nil, err
+	d.timeline, err = openTimeline(files, d.at.join(timelineName))
+	if err != nil {
+		return nil, fmt.Errorf("open %s: %w", timelineName, err)
 	}
 	if err := d.begin(found, opts.Now.Unix()); err != nil {
 		return nil, err
@@ -235,7 +246,7 @@ func (d *Dir) openStores(opts Options, found bool) (err error) {
 	if err != nil {
 		return fmt.Errorf("open snapshots: %w", err)
 	}
-	d.snapshots = &checkedSnapshots{at: d.at, fs: d.files, files: files, list: task.NewMutex()}
+	d.snapshots = &checkedSnapshots{at: d.at, fs: d.files, files: files, list: task.NewMutex(), saved: d.copyDescription}
 	if d.applying, err = openApplying(d.files, string(d.at), setupOf(opts.Version, opts.Memory)); err != nil {
 		return fmt.Errorf("open %s: %w", applyingName, err)
 	}
@@ -394,6 +405,9 @@ func (d *Dir) Close() error {
 	}
 	if d.applying != nil {
 		err = errors.Join(err, d.applying.close())
+	}
+	if d.timeline != nil {
+		err = errors.Join(err, d.timeline.close())
 	}
 	return errors.Join(err, d.lock.Close())
 }

@@ -134,6 +134,9 @@ func clearData(files vfs.FS, path string, old Identity, rest remainder) error {
 		case lockName, identityName, evidenceName, peerSecretsName, discardName(old), eraseName(old):
 			continue
 		}
+		if IsDropped(e.Name()) {
+			continue
+		}
 		from, target := filepath.Join(path, e.Name()), filepath.Join(to, e.Name())
 		// If the target exists, this file is from an Open that crashed after the move.
 		switch _, err = files.Stat(target); {

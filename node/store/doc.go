@@ -5,7 +5,8 @@
 // raft may later rely on, and counts the node's lives. The one invariant:
 // raft never reads bytes from a [Dir] that differ from what it stored. Where
 // that cannot be kept, Open or the read fails with [ErrDamaged], and the node
-// must stop: a voter that forgot what it promised is worse than none.
+// must stop: a voter that forgot what it promised is worse than none. Damage
+// to the state alone breaks no promise, and is reported by [Dir.StateDamage].
 //
 // What the checks are made of, and why each is needed:
 //
@@ -20,5 +21,5 @@
 //     beside it; the state begins with a checksum of that.
 //   - node.json holds a checksum of itself.
 //
-// Files, in the directory: LOCK, node.json, raft.db, tail, wal/, snapshots/.
+// Files, in the directory: LOCK, node.json, raft.db, tail, timeline, wal/, snapshots/.
 package store

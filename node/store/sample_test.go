@@ -121,7 +121,7 @@ func (s *sample) restore(t *testing.T, name string, content []byte, size int64) 
 }
 
 // open opens the directory, and reports whether that found damage. Where it
-// did not, all must be as it was stored.
+// did not, all must be as it was stored. If only the state is damaged, all else must be.
 func (s *sample) open(t *testing.T) (damaged bool) {
 	t.Helper()
 	d, err := Open(s.options(t))
@@ -136,7 +136,7 @@ func (s *sample) open(t *testing.T) (damaged bool) {
 	}
 	defer mustClose(t, d)
 	s.compare(t, d)
-	return false
+	return d.StateDamage() != nil
 }
 
 func (s *sample) compare(t *testing.T, d *Dir) {
@@ -161,6 +161,13 @@ func (s *sample) compare(t *testing.T, d *Dir) {
 	}
 	if d.Identity() != s.identity || d.Life() != 2 {
 		t.Fatalf("identity %+v, life %d", d.Identity(), d.Life())
+	}
+	if meta := d.NewestSnapshot(); meta.Index != 45 || meta.Term != 1 || meta.ConfigurationIndex != 1 ||
+		!bytes.Equal(raft.EncodeConfiguration(meta.Configuration), raft.EncodeConfiguration(testMembers)) {
+		t.Fatalf("snapshot %+v", meta)
+	}
+	if d.StateDamage() != nil {
+		return
 	}
 	meta, r, err := d.Snapshots().Open(s.snapshot)
 	if err != nil {

@@ -28,6 +28,10 @@ type checkedSnapshots struct {
 	newest   atomic.Pointer[raft.SnapshotMeta] // as of the last List
 	verified atomic.Pointer[raft.SnapshotMeta] // by Dir.verifySnapshot, until it is read
 	readers  snapshotReaders
+	saved    func(newest *raft.SnapshotMeta) // called when a snapshot is complete
+
+	unreadable atomic.Pointer[string] // ID of the last snapshot that Open has failed on
+	lost       error                  // see giveUp
 
 	observer host.Observer // may be nil
 }
@@ -40,6 +44,30 @@ func metaSum(index, term uint64, members raft.Configuration, membersIndex uint64
 	head = append(head, raft.EncodeConfiguration(members)...)
 	return binary.LittleEndian.AppendUint32(nil, crc32.Checksum(head, castagnoli))
 }
+
+// checkMetaSum reads the beginning of a snapshot's state.
+func checkMetaSum(state io.Reader, meta *raft.SnapshotMeta) error {
+	sum := make([]byte, sumSize)
+	if _, err := io.ReadFull(state, sum); err != nil {
+		return err
+	}
+	if string(sum) != string(metaSum(meta.Index, meta.Term, meta.Configuration, meta.ConfigurationIndex)) {
+		return fmt.Errorf("members: %w", errSum)
+	}
+	return nil
+}
+
+// giveUp makes a description the newest snapshot for good. Its state cannot be read. Only Open may call it.
+func (s *checkedSnapshots) giveUp(newest *raft.SnapshotMeta, why error) {
+	s.newest.Store(newest)
+	s.lost = why
+}
+
+// A failingReader is the state of a snapshot that was given up.
+type failingReader struct{ err error }
+
+// Read implements io.Reader.
+func (r failingReader) Read([]byte) (int, error) { return 0, r.err }
 
 // Create implements raft.SnapshotStore.
 func (s *checkedSnapshots) Create(version raft.SnapshotVersion, index, term uint64,
@@ -107,11 +135,12 @@ func (s *syncedSink) Close() error {
 			vfs.Free(f)
 		}
 	}
-	if err == nil {
-		_, err = s.of.List()
-	} else {
+	if err != nil {
 		s.of.discard(s.ID())
+		return err
 	}
+	_, err = s.of.List()
+	s.of.saved(s.of.newest.Load())
 	return err
 }
 
@@ -138,7 +167,14 @@ func (s *checkedSnapshots) discard(id string) {
 func (s *checkedSnapshots) List() ([]*raft.SnapshotMeta, error) {
 	s.list.Lock()
 	defer s.list.Unlock()
+	if s.lost != nil {
+		return []*raft.SnapshotMeta{s.newest.Load()}, nil
+	}
 	metas, err := s.files.List()
+	// One whose description has been damaged since is left out. Open is to find that.
+	if known := s.newest.Load(); err == nil && known != nil && (len(metas) == 0 || metas[0].Index < known.Index) {
+		return []*raft.SnapshotMeta{known}, nil
+	}
 	if err != nil || len(metas) == 0 {
 		return nil, err
 	}
@@ -152,20 +188,20 @@ func (s *checkedSnapshots) List() ([]*raft.SnapshotMeta, error) {
 // Open implements raft.SnapshotStore. Raft's file store reads the whole state here to check
 // its checksum.
 func (s *checkedSnapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
+	if s.lost != nil { // after an error here, raft would try again without a pause
+		return s.newest.Load(), io.NopCloser(failingReader{s.lost}), nil
+	}
 	done := s.readers.add(id)
 	meta, file, err := s.read(id)
 	if err != nil {
 		done()
+		s.unreadable.Store(&id)
 		return nil, nil, s.at.damagedf("snapshot %s: %w", id, err)
 	}
 	state := countedReader{file, done}
-	sum := make([]byte, sumSize)
-	_, err = io.ReadFull(state, sum)
-	if err == nil && string(sum) != string(metaSum(meta.Index, meta.Term, meta.Configuration, meta.ConfigurationIndex)) {
-		err = fmt.Errorf("members: %w", errSum)
-	}
-	if err != nil {
+	if err := checkMetaSum(state, meta); err != nil {
 		_ = state.Close()
+		s.unreadable.Store(&id)
 		return nil, nil, s.at.damagedf("snapshot %s: %w", id, err)
 	}
 	return withoutSum(meta), state, nil

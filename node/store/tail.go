@@ -56,7 +56,7 @@ func (t *tail) raise(index uint64) {
 	defer t.mu.Unlock()
 	switch {
 	case index <= t.index:
-	case t.mem != nil && t.poke(index):
+	case t.mem != nil && poke(t.mem, t.record(index)):
 	case t.write(index) == nil: // if not, the entries are stored all the same
 		t.mapping.Do(func() { t.mem, t.unmap, _ = vfs.Map(t.file, len(t.buf)) })
 	}
@@ -81,11 +81,11 @@ func (t *tail) write(index uint64) error {
 	return err
 }
 
-// poke is write through the mapping. That faults if the file system has failed, or needs space that it lacks.
-func (t *tail) poke(index uint64) (ok bool) {
+// poke writes to a mapped file. That faults if the file system has failed, or needs space that it lacks.
+func poke(mem, b []byte) (ok bool) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() { ok = recover() == nil }()
-	copy(t.mem, t.record(index))
+	copy(mem, b)
 	return true
 }
 

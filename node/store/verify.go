@@ -82,16 +82,6 @@ func (c *contents) visit(bucket string, key, value []byte) error {
 	return nil
 }
 
-// verify reads everything that raft may read, the way raft will. It returns the segments of the
-// newest snapshot.
-func (d *Dir) verify(found bool) (cold.Manifest, error) {
-	newest, manifest, err := d.verifySnapshot()
-	if err != nil {
-		return nil, err
-	}
-	return manifest, d.verifyBehind(newest, found)
-}
-
 // verifyBehind checks the log and the term against the newest snapshot, which may be nil.
 func (d *Dir) verifyBehind(newest *raft.SnapshotMeta, found bool) error {
 	if newest != nil && !found {
@@ -163,7 +153,7 @@ func (d *Dir) verifyTerm(least uint64) error {
 	return nil
 }
 
-// verifySnapshot reads the newest snapshot. It returns nil where there is none.
+// verifySnapshot reads the newest snapshot, and returns it with its segments. It returns nil where there is none.
 func (d *Dir) verifySnapshot() (*raft.SnapshotMeta, cold.Manifest, error) {
 	newest, err := newestSnapshot(d.files, d.at.join(snapshotsName))
 	if err != nil {
@@ -194,8 +184,11 @@ func (d *Dir) verifySnapshot() (*raft.SnapshotMeta, cold.Manifest, error) {
 		return nil, nil, d.at.damagedf("snapshot %s has %d bytes, not %d", newest.name, info.Size(), meta.Size+sumSize)
 	}
 	manifest, _, err := cold.ReadManifest(state)
+	if err != nil {
+		return nil, nil, d.at.damaged(err)
+	}
 	d.snapshots.verified.Store(meta)
-	return meta, manifest, d.at.damaged(err)
+	return meta, manifest, nil
 }
 
 // A snapshotName is what raft's file store puts into the name of a snapshot.

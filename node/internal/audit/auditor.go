@@ -25,6 +25,7 @@ type Auditor struct {
 	planner   planner
 	releases  releases
 	convicted chan struct{} // wakes avoidLeading
+	damaged   bool          // the node has started without its state
 
 	diverged atomic.Bool
 	disputed atomic.Bool
@@ -45,7 +46,7 @@ type Auditor struct {
 	lastDone map[string]time.Time // see due
 }
 
-// New returns an Auditor. If an earlier process left a verdict, the replica is quarantined
+// New returns an Auditor. If an earlier process left a verdict, or the state is damaged, the replica is quarantined
 // before New returns. The Cluster and the Replica's other methods are not used until Run or
 // Serve is called.
 func New(cfg Config) (*Auditor, error) {
@@ -53,6 +54,9 @@ func New(cfg Config) (*Auditor, error) {
 	a := &Auditor{cfg: cfg, ledger: &ledger{}, turn: task.NewMutex(), convicted: make(chan struct{}, 1), lastDone: map[string]time.Time{}}
 	a.digester = newDigester(a.ledger, cfg.Views)
 	a.noteEvidence()
+	if damage := cfg.Store.StateDamage(); damage != nil {
+		a.quarantineDamaged(damage)
+	}
 	stored, err := cfg.Store.Verdict()
 	if err != nil {
 		return nil, fmt.Errorf("read whether this node has diverged: %w", err)
@@ -96,8 +100,10 @@ func (a *Auditor) Status() Status {
 	return Status{Diverged: a.Diverged(), Disputed: a.disputed.Load(), Agreed: a.agreed.Load(), Evidence: a.evidence.Load()}
 }
 
-// Diverged reports whether this node's replica is quarantined.
+// Diverged reports whether this node's replica is quarantined because it differs from the others.
 func (a *Auditor) Diverged() bool { return a.diverged.Load() }
+
+func (a *Auditor) quarantined() bool { return a.damaged || a.Diverged() }
 
 // retryPause is the least time between two tries of something urgent.
 const retryPause = 50 * time.Millisecond
@@ -138,6 +144,10 @@ func (a *Auditor) Run(ctx context.Context) {
 func (a *Auditor) step(ctx context.Context, routine bool) {
 	if routine {
 		a.checkEvidence()
+	}
+	if a.damaged && a.verdict == nil {
+		a.repair(ctx)
+		return
 	}
 	if routine && a.verdict == nil {
 		a.compareLeaders(ctx)

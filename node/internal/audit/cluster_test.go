@@ -430,6 +430,12 @@ func (n *node) SaveEvidence(_ context.Context, _ []byte, state *fsm.Frozen) erro
 	})
 }
 
+// Package node tests damage and forks, which need real data directories.
+func (n *node) MarkForked() error           { return errors.ErrUnsupported }
+func (n *node) Reseed(string, uint64) error { return errors.ErrUnsupported }
+func (n *node) StateDamage() error          { return nil }
+func (n *node) SnapshotIndex() uint64       { return 0 }
+
 func (n *node) Discard() error {
 	n.c.do(func() {
 		if n.discarded = true; n.c.find(n.id) >= 0 {

@@ -54,8 +54,8 @@ func (a *Auditor) compareLeaders(ctx context.Context) {
 	before := a.rival
 	if a.rival = a.cfg.Cluster.Rival(ctx); a.rival != "" && a.rival == before {
 		reason := fmt.Sprintf("its data directory is from when it was the only voter, but the cluster has gone on under %s; "+
-			"the writes that it has accepted alone are kept only in evidence/", a.rival)
-		a.quarantine(&verdict{Reason: reason, Time: time.Now().UTC(), Alone: true})
+			"the writes that it has accepted alone are kept as a backup", a.rival)
+		a.quarantine(&verdict{Reason: reason, Time: time.Now().UTC(), Alone: true, Saved: true})
 	}
 }
 

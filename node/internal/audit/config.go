@@ -53,6 +53,8 @@ type Replica interface {
 	// Compact takes a snapshot and truncates the log, so that a new member starts from that
 	// snapshot.
 	Compact() error
+	// Reseed sends a member a snapshot at an index or later, unless one is on its way. It fails on a follower.
+	Reseed(id string, least uint64) error
 	// Restart asks for a new process. It must not block.
 	Restart(why error)
 }
@@ -68,6 +70,12 @@ type Store interface {
 	// Discard makes the next start move all data, with the verdict, to the evidence, and
 	// continue as a new member.
 	Discard() error
+	// MarkForked makes the next start keep the data as a backup, before Discard takes effect.
+	MarkForked() error
+	// StateDamage says why the node has started without its state, or returns nil.
+	StateDamage() error
+	// SnapshotIndex returns the index of the newest snapshot, even if that is damaged.
+	SnapshotIndex() uint64
 	// Evidence returns when the evidence was saved, or the zero time if there is none.
 	Evidence() time.Time
 	// DropEvidenceIfFull deletes the evidence if the node needs the disk space, and reports

@@ -26,8 +26,11 @@ const (
 type DataDir interface {
 	// EvidencePath returns the directory that survives Discard.
 	EvidencePath() string
-	// Discard implements Store.Discard.
+	// These implement the methods of Store.
 	Discard() error
+	MarkForked() error
+	StateDamage() error
+	SnapshotIndex() uint64
 }
 
 // Files is the Store in a node's data directory.

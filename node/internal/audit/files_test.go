@@ -16,8 +16,11 @@ import (
 
 type evidenceDir string
 
-func (d evidenceDir) EvidencePath() string { return string(d) }
-func (d evidenceDir) Discard() error       { return nil }
+func (d evidenceDir) EvidencePath() string  { return string(d) }
+func (d evidenceDir) Discard() error        { return nil }
+func (d evidenceDir) MarkForked() error     { return nil }
+func (d evidenceDir) StateDamage() error    { return nil }
+func (d evidenceDir) SnapshotIndex() uint64 { return 0 }
 
 // sizedFS reports a given amount of free space.
 type sizedFS struct {

@@ -21,7 +21,8 @@ type verdict struct {
 	// Saved is set once the evidence was written, or that has failed. A later process has
 	// another state in memory, and must not overwrite it.
 	Saved bool `json:"saved,omitempty"`
-	// Alone means that this node knows no other voter to ask for its removal. It is replaced like a lost disk.
+	// Alone means that this node knows no other voter to ask for its removal. It is replaced like a lost disk,
+	// and keeps what it has committed as a backup.
 	Alone bool `json:"alone,omitempty"`
 
 	recorded bool // the store has it
@@ -63,14 +64,14 @@ func (a *Auditor) quarantine(v *verdict) {
 // beside heal, because writes wait for it and saving the evidence can take minutes.
 func (a *Auditor) avoidLeading(ctx context.Context) {
 	for task.Wait(ctx, a.convicted) == nil {
-		for last := ""; a.Diverged() && ctx.Err() == nil; task.Sleep(ctx, retryPause) {
+		for last := ""; a.quarantined() && ctx.Err() == nil; task.Sleep(ctx, retryPause) {
 			if !a.leads() {
 				continue
 			}
 			attempt, cancel := context.WithTimeout(ctx, yieldTime)
 			if err := a.cfg.Cluster.Yield(attempt); err != nil && err.Error() != last {
 				last = err.Error()
-				a.cfg.Log.Warn("this node has diverged, and cannot transfer leadership yet; trying again", "err", err)
+				a.cfg.Log.Warn("this node's data is damaged or has diverged, and it cannot transfer leadership yet; trying again", "err", err)
 			}
 			cancel()
 		}
@@ -153,6 +154,11 @@ func (a *Auditor) leave(ctx context.Context) error {
 		}
 		if !v.released {
 			return why
+		}
+	}
+	if v.Alone {
+		if err := a.cfg.Store.MarkForked(); err != nil {
+			return err
 		}
 	}
 	return a.cfg.Store.Discard()

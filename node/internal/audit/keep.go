@@ -34,6 +34,9 @@ func (a *Auditor) Keep(ctx context.Context, m peer.Member) error {
 }
 
 func (a *Auditor) keepOwn(ctx context.Context) error {
+	if a.damaged {
+		return fmt.Errorf("%s has damaged data; choose another voter", a.cfg.Self)
+	}
 	ctx, cancel := context.WithTimeout(ctx, keepTime-callTime) // so that the caller hears why
 	defer cancel()
 	if a.turn.LockContext(ctx) != nil {

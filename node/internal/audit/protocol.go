@@ -18,13 +18,14 @@ type request struct {
 	To    string // another node may have taken over the address
 	Basis uint64 // see mark
 
-	Span    *span  `json:",omitempty"` // send the checksum of as much of it as you have
-	Round   uint64 `json:",omitempty"` // send your digest of that round
-	Plan    *plan  `json:",omitempty"` // from the leader: take part in a round
-	Want    bool   `json:",omitempty"` // to the leader: plan a round soon
-	Release bool   `json:",omitempty"` // to the leader: remove me, so that I can discard my data
-	Keep    bool   `json:",omitempty"` // an operator chose your copy
-	Trusted bool   `json:",omitempty"` // say whether you have not diverged
+	Span    *span   `json:",omitempty"` // send the checksum of as much of it as you have
+	Round   uint64  `json:",omitempty"` // send your digest of that round
+	Plan    *plan   `json:",omitempty"` // from the leader: take part in a round
+	Want    bool    `json:",omitempty"` // to the leader: plan a round soon
+	Release bool    `json:",omitempty"` // to the leader: remove me, so that I can discard my data
+	Repair  *uint64 `json:",omitempty"` // to the leader: my state is damaged, so send me a snapshot at this index or later
+	Keep    bool    `json:",omitempty"` // an operator chose your copy
+	Trusted bool    `json:",omitempty"` // say whether you have not diverged
 }
 
 // An answer is the reply to a request. The zero answer means that the member does not know,
@@ -36,7 +37,7 @@ type answer struct {
 	Steps   uint64 `json:",omitempty"` // of a checksum
 	Pending bool   `json:",omitempty"` // the digest is still to come
 	Missed  bool   `json:",omitempty"` // the plan came too late
-	Done    bool   `json:",omitempty"` // yes to Release, Keep or Trusted
+	Done    bool   `json:",omitempty"` // yes to Release, Repair, Keep or Trusted
 	Refusal string `json:",omitempty"` // why not
 }
 
@@ -59,12 +60,14 @@ func (a *Auditor) answer(ctx context.Context, q request) answer {
 	switch {
 	case q.Keep:
 		return outcome(a.keepOwn(ctx))
-	case a.Diverged():
+	case a.quarantined():
 		return answer{} // its values are no evidence against others
 	case q.Trusted:
 		return answer{Done: true}
 	case q.Release:
 		return outcome(a.release(ctx, q.From))
+	case q.Repair != nil:
+		return outcome(a.reseed(q.From, *q.Repair))
 	case q.Want:
 		a.planner.wanted.Store(true)
 	case q.Plan != nil:

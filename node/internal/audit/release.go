@@ -67,7 +67,7 @@ func (a *Auditor) mayRelease(id string) error {
 	r, voters := &a.releases, a.peers(isVoter)
 	switch {
 	case a.Diverged() || a.disputed.Load():
-		return errors.New("the leader's own copy may have diverged; see trivet status")
+		return errOwnCopy
 	case a.unverified():
 		return errors.New("the leader has not compared its own copy yet")
 	case !hasMember(voters, id):

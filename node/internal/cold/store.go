@@ -104,6 +104,19 @@ var ErrDamaged = errors.New("cold data is damaged")
 // Open opens the store with the segments of the newest snapshot, which must all be there. It deletes
 // the others, except those of an unfinished transfer: the log replays what they held.
 func Open(opts Options, snapshot Manifest) (*Store, error) {
+	s, err := OpenDamaged(opts, snapshot)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.Sweep(); err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+// OpenDamaged is Open, but deletes nothing. A node whose state is damaged names no segments, and keeps
+// their files until it has the leader's.
+func OpenDamaged(opts Options, snapshot Manifest) (*Store, error) {
 	opts.SegmentSize = cmp.Or(opts.SegmentSize, 16<<20)
 	s := &Store{
 		opts: opts, observer: noObserver{}, cache: newCache(opts.CacheBytes), ahead: newReadAhead(), hints: make(chan hint, maxHints),
@@ -116,20 +129,33 @@ func Open(opts Options, snapshot Manifest) (*Store, error) {
 		}
 	}
 	s.resumeTransfer()
-	files, err := opts.FS.ReadDir(opts.Dir)
+	return s, nil
+}
+
+// Sweep deletes the files that the store does not know.
+func (s *Store) Sweep() error {
+	s.receiving.Lock()
+	defer s.receiving.Unlock()
+	files, err := s.opts.FS.ReadDir(s.opts.Dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, err
+		return err
 	}
 	for _, f := range files {
-		id, err := strconv.ParseUint(strings.TrimSuffix(f.Name(), whole), 16, 64)
-		if err == nil && s.segments[id] != nil || f.Name() == transferName && s.transfer != nil {
+		if s.knows(f.Name()) {
 			continue
 		}
-		if err := opts.FS.RemoveAll(filepath.Join(opts.Dir, f.Name())); err != nil {
-			return nil, err
+		if err := s.opts.FS.RemoveAll(filepath.Join(s.opts.Dir, f.Name())); err != nil {
+			return err
 		}
 	}
-	return s, nil
+	return nil
+}
+
+func (s *Store) knows(file string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	id, err := strconv.ParseUint(strings.TrimSuffix(file, whole), 16, 64)
+	return err == nil && s.segments[id] != nil || file == transferName && s.transfer != nil
 }
 
 // reopen registers a segment that is on the disk. It reads only a suspect one. A failed rename or lookup is not

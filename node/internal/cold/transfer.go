@@ -131,6 +131,9 @@ func (s *Store) Receive(id uint64, offset int64, piece []byte) error {
 	if err := s.verify(e, partial); err != nil {
 		return err
 	}
+	if err := s.opts.FS.RemoveAll(s.path(id, suspect)); err != nil { // a damaged copy of it
+		return err
+	}
 	if err := s.opts.FS.Rename(s.path(id, partial), s.path(id, whole)); err != nil {
 		return err
 	}

@@ -34,6 +34,7 @@ func entry(text string) []byte {
 type journal struct {
 	level  uint64
 	gate   atomic.Pointer[chan struct{}] // Apply waits for it
+	frozen atomic.Pointer[func()]        // Snapshot calls it
 	broken atomic.Bool                   // Restore fails
 
 	mu      sync.Mutex
@@ -58,7 +59,13 @@ func (j *journal) SetMembers(uint64, []peer.Member) {}
 func (j *journal) MakeRoom(uint64, func() error)    {}
 func (j *journal) Fail(error)                       {}
 func (j *journal) Level() uint64                    { return j.level }
-func (j *journal) Snapshot() (Snapshot, error)      { return frozenJournal(j.all()), nil }
+
+func (j *journal) Snapshot() (Snapshot, error) {
+	if frozen := j.frozen.Load(); frozen != nil {
+		(*frozen)()
+	}
+	return frozenJournal(j.all()), nil
+}
 
 func (j *journal) Restore(r io.Reader) error {
 	if j.broken.Load() {

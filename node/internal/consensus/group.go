@@ -61,6 +61,7 @@ type Group struct {
 	terms    *termStore
 	out      *outbound
 	in       *inbound
+	forks    *forkGuard
 	timeouts *timeouts
 	leaders  *lead.Tracker
 	tenure   tenure
@@ -110,6 +111,10 @@ func Open(cfg Config, m StateMachine) (*Group, error) {
 	}
 	g.in = newInbound(g.header(), g.terms.current.Load, storedLog{cfg.Dir}, g.cutConflict)
 	g.in.abort, g.in.admit, g.in.receiving = abort, segments{g}.admit, cfg.Dir.Receiving
+	g.forks = &forkGuard{g: g, abort: abort}
+	if g.damaged() {
+		m, g.in.replace = noState{}, g.replaceState
+	}
 	g.out = newOutbound(g, m, started)
 	g.failpoint()
 	log := replayedLog{&truncationGuard{LogStore: cfg.Dir.Log(), abort: abort}, func(e *raft.Log) {
@@ -119,17 +124,20 @@ func Open(cfg Config, m StateMachine) (*Group, error) {
 		default:
 		}
 	}}
-	g.raft, err = raft.NewRaft(raftConfig(cfg), newAdapter(m, cfg.Dir, &g.in.backlog, replay), log, g.terms, cfg.Dir.Snapshots(), g.out)
+	machine := newAdapter(m, cfg.Dir, &g.in.backlog, replay)
+	machine.committed = cfg.Dir.NoteCommitted
+	g.raft, err = raft.NewRaft(raftConfig(cfg), machine, log, g.terms, cfg.Dir.Snapshots(), g.out)
 	if err != nil {
 		return nil, fmt.Errorf("start raft: %w", errors.Join(err, g.out.Close()))
 	}
 	setLease(g.raft, leaseOf(cfg.HeartbeatTimeout))
 	cfg.Dir.DeferSyncs(g.Leads)
-	g.in.committed, g.in.sponsor = g.raft.CommitIndex, g.sponsor
+	g.in.check, g.in.sponsor = g.forks.check, g.sponsor
 	close(started)
 	g.out.serve()
 	cfg.Router.HandleInline(peer.CallTerm, peer.Always, g.serveTerm)
 	cfg.Router.Handle(peer.CallWatch, serveWatch)
+	cfg.Router.Handle(peer.CallTimeline, peer.JSON(g.forks.serve))
 	cfg.Router.Handle(peer.CallOffer, peer.JSON(segments{g}.serveOffer))
 	cfg.Router.Handle(peer.CallSegment, segments{g}.servePiece)
 	return g, nil
@@ -151,6 +159,7 @@ func raftConfig(c Config) *raft.Config {
 	cfg.SnapshotThreshold = math.MaxUint64
 	cfg.SnapshotInterval = time.Hour
 	cfg.ShutdownOnRemove = false
+	cfg.NoSnapshotRestoreOnStart = c.Dir.StateDamage() != nil
 	return cfg
 }
 
@@ -165,6 +174,7 @@ func (g *Group) Start(tasks *task.Group) {
 	tasks.Go(g.excusePauses)
 	tasks.Go(g.runAutopilot)
 	tasks.Every(time.Second, g.unstickCandidate)
+	tasks.Every(time.Second, g.forks.follow)
 	tasks.Every(time.Minute, func(context.Context) { g.out.sender.CloseUnused() })
 }
 
@@ -182,7 +192,9 @@ func (g *Group) header() raft.RPCHeader {
 }
 
 // Quarantined reports whether this node's state must not reach other nodes.
-func (g *Group) Quarantined() bool { return g.cfg.Quarantined != nil && g.cfg.Quarantined() }
+func (g *Group) Quarantined() bool {
+	return g.damaged() || g.cfg.Quarantined != nil && g.cfg.Quarantined()
+}
 
 // ID returns this node's ID.
 func (g *Group) ID() string { return g.id }

@@ -27,8 +27,9 @@ type inbound struct {
 	conflict func(term, index uint64)
 	// abort stops Raft and has the node restarted.
 	abort func(error)
-	// committed returns Raft's commit index.
-	committed func() uint64
+	// replace takes snapshots in Raft's place if this node's state is damaged, and is otherwise nil.
+	replace   func(*raft.InstallSnapshotRequest, io.Reader) error
+	check     func(command any) error                                 // see forkGuard.check
 	admit     func(io.Reader) (all io.Reader, done func(), err error) // see segments.admit
 	receiving func(size int64) (done func())                          // see store.Dir.Receiving
 	sponsor   func(id []byte, lastTerm, lastIndex uint64) []byte      // see Group.sponsor
@@ -67,7 +68,7 @@ func (l storedLog) term(index uint64) (uint64, bool) {
 func newInbound(self raft.RPCHeader, term func() uint64, log logView, conflict func(term, index uint64)) *inbound {
 	f := &inbound{
 		out: make(chan raft.RPC), stop: make(chan struct{}), log: log, conflict: conflict, ordering: task.NewMutex(),
-		committed:  func() uint64 { return 0 },
+		check:      func(any) error { return nil },
 		sponsor:    func(id []byte, _, _ uint64) []byte { return id },
 		heartbeats: heartbeats{self: self, term: term, arrived: make(chan struct{}, 1)},
 		commits:    commits{wanted: make(chan struct{}, 1)},
@@ -105,6 +106,7 @@ func (f *inbound) receive(rpc raft.RPC) {
 			return
 		}
 	}
+	forked := f.check(rpc.Command)
 	f.ordering.Lock()
 	defer f.ordering.Unlock()
 	switch q := rpc.Command.(type) {
@@ -120,15 +122,17 @@ func (f *inbound) receive(rpc raft.RPC) {
 			rpc.Respond(&raft.AppendEntriesResponse{RPCHeader: q.RPCHeader, Term: q.Term, Success: true}, nil)
 			return
 		}
-		if err := f.checkCommitted(q); err != nil {
-			rpc.Respond(&raft.AppendEntriesResponse{}, err)
+		if forked != nil {
+			rpc.Respond(&raft.AppendEntriesResponse{}, forked)
 			return
 		}
 		f.addCommit(q)
 		f.align(q)
 	case *raft.InstallSnapshotRequest:
 		receiveSnapshot(rpc, func(rpc raft.RPC) {
-			if skip, refusal := f.checkSnapshot(q); skip {
+			if forked != nil {
+				rpc.Respond(&raft.InstallSnapshotResponse{}, forked)
+			} else if skip, refusal := f.checkSnapshot(q); skip {
 				f.skipSnapshot(rpc, q, refusal)
 			} else {
 				f.installSnapshot(rpc, q)
@@ -150,19 +154,6 @@ func (f *inbound) pass(rpc raft.RPC) {
 // inject gives Raft's main loop a message whose response nobody needs.
 func (f *inbound) inject(command any) {
 	f.pass(raft.RPC{Command: command, RespChan: make(chan raft.RPCResponse, 1)})
-}
-
-// checkCommitted refuses entries that would replace committed ones, which Raft would do unasked. Only a leader
-// that was elected by outdated copies of data directories sends those, or a deposed one, which Raft refuses itself.
-func (f *inbound) checkCommitted(q *raft.AppendEntriesRequest) error {
-	index := min(q.PrevLogEntry+uint64(len(q.Entries)), f.committed())
-	if index <= q.PrevLogEntry || q.Term < f.heartbeats.term() {
-		return nil
-	}
-	if term, ok := f.log.term(index); ok && term != q.Entries[index-q.PrevLogEntry-1].Term {
-		return fmt.Errorf("entry %d would replace a committed one: the leader %s may be running on an outdated copy of its data directory", index, q.ID)
-	}
-	return nil
 }
 
 // align removes from a message what the newest snapshot covers. Raft wants the entry before the
@@ -197,19 +188,26 @@ func (f *inbound) checkSnapshot(q *raft.InstallSnapshotRequest) (skip bool, refu
 	if q.LastLogTerm > q.Term { // from a deposed leader of an older version; see outbound.InstallSnapshot
 		return true, fmt.Errorf("a leader of term %d sends a snapshot of term %d", q.Term, q.LastLogTerm)
 	}
-	if index, _ := f.log.snapshot(); index >= q.LastLogIndex {
+	if !needsSnapshot(f.log, f.replace != nil, q.LastLogIndex, q.LastLogTerm) {
 		return true, nil
 	}
-	term, ok := f.log.term(q.LastLogIndex)
-	if !ok {
+	if term, ok := f.log.term(q.LastLogIndex); !ok || term == q.LastLogTerm {
 		return false, nil
-	}
-	if term == q.LastLogTerm {
-		return true, nil
 	}
 	// Raft would delete its log and still believe that it ends where it did.
 	f.conflict(q.Term, q.LastLogIndex)
 	return true, fmt.Errorf("log entry %d differs from the snapshot, so this node must truncate its log first", q.LastLogIndex)
+}
+
+// needsSnapshot reports whether a snapshot that ends with an entry gives a node anything. A damaged state needs
+// any from which the log goes on.
+func needsSnapshot(log logView, damaged bool, lastIndex, lastTerm uint64) bool {
+	own, _ := log.snapshot()
+	if damaged {
+		return own <= lastIndex
+	}
+	term, ok := log.term(lastIndex)
+	return own < lastIndex && (!ok || term != lastTerm)
 }
 
 // installSnapshot passes a snapshot on, and waits for the result. Raft saves a snapshot before it
@@ -222,6 +220,11 @@ func (f *inbound) installSnapshot(rpc raft.RPC, q *raft.InstallSnapshotRequest) 
 		return
 	}
 	defer f.receiving(q.Size)()
+	if f.replace != nil {
+		defer done()
+		f.answerSnapshot(rpc, q, func() error { return f.replace(q, snapshot) })
+		return
+	}
 	responses := make(chan raft.RPCResponse, 1)
 	f.pass(raft.RPC{Command: q, Reader: snapshot, RespChan: responses})
 	select {
@@ -236,9 +239,14 @@ func (f *inbound) installSnapshot(rpc raft.RPC, q *raft.InstallSnapshotRequest) 
 	}
 }
 
-// skipSnapshot answers a snapshot that Raft does not get to see. Raft gets a heartbeat instead,
-// so that it learns the term and the leader.
+// skipSnapshot answers a snapshot that is not installed.
 func (f *inbound) skipSnapshot(rpc raft.RPC, q *raft.InstallSnapshotRequest, refusal error) {
+	f.answerSnapshot(rpc, q, func() error { return refusal })
+}
+
+// answerSnapshot answers a snapshot that Raft does not get to see. Raft gets a heartbeat instead,
+// so that it learns the term and the leader. If it accepts those, handle decides the answer.
+func (f *inbound) answerSnapshot(rpc raft.RPC, q *raft.InstallSnapshotRequest, handle func() error) {
 	responses := make(chan raft.RPCResponse, 1)
 	f.pass(raft.RPC{Command: &raft.AppendEntriesRequest{RPCHeader: q.RPCHeader, Term: q.Term}, RespChan: responses})
 	var r raft.RPCResponse
@@ -247,15 +255,15 @@ func (f *inbound) skipSnapshot(rpc raft.RPC, q *raft.InstallSnapshotRequest, ref
 	case <-f.stop:
 		return
 	}
-	_, _ = io.Copy(io.Discard, rpc.Reader) // the connection's next message is behind it
 	a, _ := r.Response.(*raft.AppendEntriesResponse)
 	if a == nil {
 		a = &raft.AppendEntriesResponse{}
 	}
 	if r.Error == nil && a.Success {
-		r.Error = refusal
+		r.Error = handle()
 	}
-	rpc.Respond(&raft.InstallSnapshotResponse{RPCHeader: a.RPCHeader, Term: a.Term, Success: a.Success && refusal == nil}, r.Error)
+	_, _ = io.Copy(io.Discard, rpc.Reader) // the connection's next message is behind it
+	rpc.Respond(&raft.InstallSnapshotResponse{RPCHeader: a.RPCHeader, Term: a.Term, Success: a.Success && r.Error == nil}, r.Error)
 }
 
 // cutConflict restarts the node without its log entries from index on, which contradict the

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"slices"
+	"sync"
 	"syscall"
 	"time"
 
@@ -44,6 +45,7 @@ type outbound struct {
 	suppressor *suppressor
 	absences   *absences
 	matches    matches
+	installing sync.Map // IDs of the members that a snapshot is being sent to
 }
 
 func newOutbound(g *Group, m StateMachine, started <-chan struct{}) *outbound {
@@ -224,11 +226,18 @@ func (t *outbound) RequestPreVote(id raft.ServerID, addr raft.ServerAddress, req
 	return t.unpooled.RequestPreVote(id, target(id, addr), req, resp)
 }
 
+// ErrInstalling means that a snapshot is on its way to a member. The pieces of a second would get mixed up with it.
+var ErrInstalling = errors.New("a snapshot is already being sent to the member")
+
 // InstallSnapshot implements raft.Transport.
 func (t *outbound) InstallSnapshot(id raft.ServerID, addr raft.ServerAddress, req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
 	if t.g.Quarantined() {
-		return errors.New("this node has diverged, and sends no snapshot")
+		return errors.New("this node's data is damaged or has diverged, so it sends no snapshot")
 	}
+	if _, busy := t.installing.LoadOrStore(id, true); busy {
+		return ErrInstalling
+	}
+	defer t.installing.Delete(id)
 	<-t.started
 	if t.g.Term() != req.Term { // as in AppendEntries: the snapshot may be of a later term
 		return errDeposed

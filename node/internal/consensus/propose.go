@@ -23,6 +23,9 @@ var (
 // One entry is in flight at a time, and none during a leadership transfer. Propose calls build
 // for the entry's data when its turn has come.
 func (g *Group) Propose(build func() ([]byte, error)) (index uint64, result any, err error) {
+	if g.damaged() { // it knows neither the cluster's time nor its level
+		return 0, nil, ErrNotProposed
+	}
 	g.proposing.Lock()
 	defer g.proposing.Unlock()
 	term := g.Term()

@@ -15,6 +15,7 @@ import (
 	"github.com/trivetdb/trivet/node/internal/cold"
 	"github.com/trivetdb/trivet/node/internal/peer"
 	"github.com/trivetdb/trivet/node/internal/task"
+	"github.com/trivetdb/trivet/node/store"
 )
 
 // segmentTimeout is how long a member may take to store a piece of a segment, or to answer an offer.
@@ -27,7 +28,8 @@ type offer struct {
 	LastIndex, LastTerm uint64 // of the snapshot
 	Size                int64  // of the snapshot, without the segments
 	Segments            cold.Manifest
-	Dispensable         bool // a majority answers without the member
+	Timeline            store.Timeline `json:",omitempty"` // the leader's
+	Dispensable         bool           // a majority answers without the member
 }
 
 // An answer is the reply to an offer.
@@ -65,6 +67,7 @@ func (s segments) sendAhead(id raft.ServerID, addr raft.ServerAddress, q *raft.I
 	}
 	missing, err := s.offer(ctx, call, string(addr), offer{
 		To: string(id), Term: q.Term, LastIndex: q.LastLogIndex, LastTerm: q.LastLogTerm, Size: q.Size, Segments: manifest,
+		Timeline: s.g.cfg.Dir.Timeline(),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("offer cold data: %w", err)
@@ -113,7 +116,7 @@ func (s segments) majorityWithout(ctx context.Context, id string) bool {
 	answers := s.g.cfg.Peers.Survey(ctx, members)
 	voters, alive := peer.CountVoters(members, func(m peer.Member) bool {
 		status, ok := answers[m.ID]
-		return m.ID == s.g.id || ok && m.ID != id && !status.Diverged
+		return m.ID == s.g.id || ok && m.ID != id && !status.Diverged && !status.Damaged
 	})
 	return alive > voters/2
 }
@@ -140,10 +143,11 @@ func (s segments) serveOffer(o offer) (answer, error) {
 		return answer{}, errDeposed
 	}
 	dir := s.g.cfg.Dir
-	log := storedLog{dir}
-	index, _ := log.snapshot()
-	if term, ok := log.term(o.LastIndex); index >= o.LastIndex || ok && term == o.LastTerm {
-		return answer{}, nil // see inbound.checkSnapshot
+	if err := s.g.forks.checkSnapshot(o.Term, o.LastIndex, o.LastTerm, o.Timeline); err != nil {
+		return answer{}, err
+	}
+	if !needsSnapshot(storedLog{dir}, s.g.damaged(), o.LastIndex, o.LastTerm) {
+		return answer{}, nil
 	}
 	missing, outgrown, err := dir.ExpectSnapshot(o.LastIndex, o.Segments, o.Size)
 	if s.g.refused.Store(0); errors.Is(err, syscall.ENOSPC) {

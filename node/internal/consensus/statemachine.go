@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/hashicorp/raft"
 
@@ -45,6 +46,8 @@ type adapter struct {
 	dir     *store.Dir
 	backlog *backlog
 	replay  *replayQueue
+	// committed hears of each command. It is nil for a replay that goes beyond what is committed.
+	committed func(*raft.Log)
 
 	checkpoints checkpointer
 	checkpoint  func() error // checkpoints.save, kept so that no entry allocates it
@@ -64,6 +67,9 @@ func (a *adapter) Apply(l *raft.Log) any {
 		err = fmt.Errorf("log entry %d: %w", l.Index, err)
 		a.machine.Fail(err)
 		return err
+	}
+	if a.committed != nil {
+		a.committed(l)
 	}
 	a.backlog.begin(l.Index)
 	defer a.backlog.end(l.Index)
@@ -118,17 +124,27 @@ func (p persister) Persist(sink raft.SnapshotSink) error {
 // ErrNothingNew means that no snapshot was taken because nothing has been applied.
 var ErrNothingNew = raft.ErrNothingNewToSnapshot
 
+// ErrTooEarly means that no snapshot was taken because a committed change of the members is not applied yet.
+var ErrTooEarly = errors.New("a change of the members has yet to be applied; try again")
+
 // Snapshot takes a snapshot and cuts the log behind it, keeping the last trailing entries.
 func (g *Group) Snapshot(trailing uint64) error {
 	if err := g.timeouts.reload(g.raft, func(c *raft.ReloadableConfig) { c.TrailingLogs = trailing }); err != nil {
 		return fmt.Errorf("raft refused its configuration: %w", err)
 	}
-	return g.raft.Snapshot().Error()
+	err := g.raft.Snapshot().Error()
+	if err != nil && strings.HasPrefix(err.Error(), "cannot take snapshot now") { // Raft has no value for it
+		return ErrTooEarly
+	}
+	return err
 }
 
 // Recover makes this node the only voter. It applies the whole log to m, which is thrown away
 // afterwards, and saves the result as a snapshot. It runs before Open.
 func Recover(cfg Config, m StateMachine) error {
+	if err := cfg.Dir.StateDamage(); err != nil {
+		return fmt.Errorf("this node's data is damaged, so recover another node or restore a backup: %w", err)
+	}
 	self := raft.Server{ID: cfg.Dir.RaftID(), Address: raft.ServerAddress(cfg.Addr)}
 	_, encoder := raft.NewInmemTransport(self.Address) // it only encodes addresses
 	return raft.RecoverCluster(raftConfig(cfg), newAdapter(m, cfg.Dir, &backlog{}, newReplayQueue()), cfg.Dir.Log(), cfg.Dir.Stable(), cfg.Dir.Snapshots(),

@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"errors"
 	"io"
 	"testing"
 
@@ -23,4 +24,23 @@ func TestSavedOnlyIfNewest(t *testing.T) {
 			t.Errorf("the newest is %q: saved = %t, %v", newest, s.saved, err)
 		}
 	}
+}
+
+// TestSnapshotTooEarly commits a change of the members just after the state was frozen. Raft then refuses the
+// snapshot, with an error that only its text tells apart.
+func TestSnapshotTooEarly(t *testing.T) {
+	run(t, 3, func(t *testing.T, c *cluster) {
+		leader, added := c.leader(), c.add()
+		leader.journal.frozen.Store(new(func() {
+			before := leader.CommitIndex()
+			leader.raft.AddNonvoter(raft.ServerID(added.id), raft.ServerAddress(added.bed.Addr), 0, 0)
+			until(t, "the change is committed", func() bool { return leader.CommitIndex() > before })
+		}))
+		if err := leader.Snapshot(1); !errors.Is(err, ErrTooEarly) {
+			t.Errorf("got %v", err)
+		}
+		leader.journal.frozen.Store(nil)
+		c.agree()
+		leader.compact()
+	})
 }

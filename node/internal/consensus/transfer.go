@@ -80,7 +80,9 @@ func (g *Group) Successor(ctx context.Context, to string) (Successor, error) {
 		switch s, ok := answers[m.ID]; {
 		case s.Diverged && to != "":
 			return Successor{}, fmt.Errorf("%s has diverged, and cannot lead", to)
-		case ok && !s.Diverged && s.Busy < DiskTimeout/3: // one whose disk hangs would lead no better
+		case s.Damaged && to != "":
+			return Successor{}, fmt.Errorf("%s has damaged data, and cannot lead", to)
+		case ok && !s.Diverged && !s.Damaged && s.Busy < DiskTimeout/3: // one whose disk hangs would lead no better
 			able = append(able, Successor{m, s})
 		}
 	}

@@ -49,7 +49,9 @@ func TestCommittedEntriesStay(t *testing.T) {
 		if n.LastIndex() < last {
 			t.Fatalf("the log ended at %d, and now at %d", last, n.LastIndex())
 		}
-		c.agree()
+		if !n.bed.Dir.Forked() || len(n.restarts) == 0 {
+			t.Error("the node does not restart to keep its entries")
+		}
 	})
 }
 

@@ -51,6 +51,9 @@ type Store interface {
 	DropSnapshots() error
 	Aside() []string
 	DropAside() error
+	StateDamage() error
+	Dropped() []string
+	FindDropped()
 }
 
 // Peers is a peer.Directory.
@@ -95,6 +98,9 @@ func (m *Monitor) Start(tasks *task.Group) {
 	tasks.Every(lagPeriod, m.measureLag)
 	tasks.Every(checkPeriod, m.check)
 	tasks.Every(checkPeriod, m.checkSpace)
+	if len(m.cfg.Store.Dropped()) > 0 { // only a start adds one
+		tasks.Every(checkPeriod, func(context.Context) { m.cfg.Store.FindDropped() })
+	}
 	tasks.Every(checkPeriod, func(context.Context) { m.cfg.Disk.measureUsage(m.cfg.Store, !m.cfg.SharedProcess) })
 }
 

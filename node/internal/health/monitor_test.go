@@ -70,6 +70,9 @@ func (n *fakeNode) LogBytes() int64                  { return 0 }
 func (n *fakeNode) Reserved() int64                  { return 0 }
 func (n *fakeNode) Full() bool                       { return n.get().full }
 func (n *fakeNode) DropSnapshots() error             { return nil }
+func (n *fakeNode) StateDamage() error               { return nil }
+func (n *fakeNode) Dropped() []string                { return nil }
+func (n *fakeNode) FindDropped()                     {}
 func (n *fakeNode) Aside() []string                  { return n.get().aside }
 
 func (n *fakeNode) Lag(context.Context) (uint64, error) { return n.get().lag, nil }

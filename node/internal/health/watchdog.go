@@ -72,10 +72,11 @@ func (w *watchdog) troubles() troubles {
 func (m *Monitor) observeProgress() {
 	r, store := m.cfg.Replica, m.cfg.Store
 	entries, known := m.Lag()
+	sound := store.StateDamage() == nil // otherwise it applies and proposes nothing, and a restart would not help
 	m.watchdog.observe(sample{
 		applied:  r.Applied(),
-		behind:   known && entries > 0 && !r.Applying() && !r.Restoring() && !store.Snapshotting(),
-		refused:  m.cfg.Group.Leads() && r.Refused() && !r.Applying(),
+		behind:   sound && known && entries > 0 && !r.Applying() && !r.Restoring() && !store.Snapshotting(),
+		refused:  sound && m.cfg.Group.Leads() && r.Refused() && !r.Applying(),
 		failing:  store.Fault() != nil,
 		diskFull: m.cfg.Disk.Full(),
 	})

@@ -90,6 +90,7 @@ func Open(cfg Config) (*Replica, error) {
 		saveLevel: c.Dir.SetLevel, wake: r.blocking.sendWakeups, log: c.Log, compute: cfg.Compute,
 		committed: r.inFlight.committed, cold: c.Dir.Cold(), memory: cfg.Memory, views: cfg.Views,
 	})
+	r.machine.broken = c.Dir.StateDamage() != nil // nothing is applied to it, so nothing may be read
 	budget := newDiskBudget(r.machine, c.Dir, cfg.SnapshotBytes)
 	r.machine.reclaimer = newReclaimer(r.machine, budget, cfg.Views, cfg.DiskFull)
 	c.Dir.Cold().OnFull(r.machine.reclaimer.awaitWrite)
@@ -133,10 +134,7 @@ func Open(cfg Config) (*Replica, error) {
 // Recover makes this node the only voter, with everything that its log holds. It runs before Open.
 func Recover(cfg Config) error {
 	var broken error
-	scratch := newMachine(machineConfig{
-		events: noEvents{func(err error) { broken = err }}, inProgress: cfg.Consensus.Dir.Applying(), skip: cfg.SkipEntries,
-		cold: cfg.Consensus.Dir.Cold(), memory: cfg.Memory, views: cfg.Views,
-	})
+	scratch := newScratch(cfg, func(err error) { broken = err })
 	err := consensus.Recover(cfg.Consensus, scratch)
 	if broken != nil {
 		return broken

@@ -195,3 +195,22 @@ func TestNoSnapshotQueuesBehindSave(t *testing.T) {
 		}
 	})
 }
+
+// A snapshot that has to wait for a change of the members has not failed, and SAVE waits for it.
+func TestSnapshotTooEarly(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *virtual.World) {
+		s := startSolo(t, w.Machine("a"), 1<<20)
+		refusals := 3
+		s.snapshots.turn.Lock()
+		s.snapshots.take = func(trailing uint64) error {
+			if refusals--; refusals >= 0 {
+				return consensus.ErrTooEarly
+			}
+			return s.group.Snapshot(trailing)
+		}
+		s.snapshots.turn.Unlock()
+		if err := s.Snapshot(); err != nil || s.failed.Load() > 0 || s.dir.SnapshotIndex() == 0 {
+			t.Errorf("%v, after %d failures", err, s.failed.Load())
+		}
+	})
+}

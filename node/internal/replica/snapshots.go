@@ -18,6 +18,12 @@ const (
 	noSpacePause = 10 * time.Second
 )
 
+// A snapshot that somebody has asked for waits so many pauses for a change of the members to be applied.
+const (
+	earlyTries = 50
+	earlyPause = 100 * time.Millisecond
+)
+
 // Entries make a snapshot due once they have taken leastReplay, and a second more for each
 // replayPerSecond bytes of data.
 const (
@@ -71,7 +77,7 @@ func (d *drain) observe(data, log int64) bool {
 // takeIfDue takes a snapshot once the log is longer than is worth replaying. If the disk has no
 // space for more log, one is due at once, and no log is kept for followers.
 func (s *snapshotter) takeIfDue(ctx context.Context) {
-	if s.turn.LockContext(ctx) != nil {
+	if s.dir.StateDamage() != nil || s.turn.LockContext(ctx) != nil {
 		return
 	}
 	defer s.turn.Unlock()
@@ -81,7 +87,7 @@ func (s *snapshotter) takeIfDue(ctx context.Context) {
 	if draining && s.machine.footprint().Cold == 0 && !s.diskFull() && !s.slowToReplay() {
 		return
 	}
-	due := s.slowToReplay() || s.reclaimer.due() || s.affordable()
+	due := s.slowToReplay() || s.reclaimer.due() || s.affordable() || s.dir.SnapshotUnreadable()
 	if s.dir.LogBytes() < s.budget.least && !full && !due {
 		return
 	}
@@ -130,10 +136,15 @@ func (s *snapshotter) threshold() int64 {
 func (s *snapshotter) save(threshold int64) error {
 	s.turn.Lock()
 	defer s.turn.Unlock()
-	if err := s.run(threshold); !errors.Is(err, consensus.ErrNothingNew) {
-		return err
+	err := s.run(threshold)
+	for tries := 1; errors.Is(err, consensus.ErrTooEarly) && tries < earlyTries; tries++ {
+		time.Sleep(earlyPause)
+		err = s.run(threshold)
 	}
-	return nil
+	if errors.Is(err, consensus.ErrNothingNew) {
+		return nil
+	}
+	return err
 }
 
 // run takes a snapshot. It leaves a quarter of the threshold in the log, so that followers that
@@ -153,6 +164,7 @@ func (s *snapshotter) run(threshold int64) error {
 		s.log.Info("took a snapshot", "log_bytes", bytes, "took", time.Since(began))
 	case errors.Is(err, consensus.ErrNothingNew), s.machine.stopping():
 		s.machine.applyTime.Store(0)
+	case errors.Is(err, consensus.ErrTooEarly):
 	default:
 		s.events.Snapshotted(false)
 		s.log.Error("cannot take a snapshot; the log grows until one succeeds, so check the disk if this persists", "err", err)
