@@ -29,7 +29,7 @@ import (
 // openStore opens the data directory, which may take long, since all data are checked.
 func (n *Node) openStore() (err error) {
 	n.disk = health.NewDisk(n.diskSpace, n.cfg.Log.With("dir", n.cfg.DataDir))
-	n.dir, err = store.Open(store.Options{
+	n.dir, err = n.openDir(store.Options{
 		SetAside: n.cfg.BootstrapExpect != 1, // a cluster of one has nobody to copy from
 		Path:     n.cfg.DataDir, Name: n.cfg.Name, Log: n.cfg.Log, LogStore: n.cfg.LogStore, Now: time.Now(),
 		Files: n.cfg.Files, Host: n.cfg.Host, Version: n.cfg.Version, NewestLevel: n.cfg.newestLevel(), Memory: n.cfg.dataMemory(),
