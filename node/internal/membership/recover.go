@@ -109,7 +109,8 @@ func objection(own peer.Status, members []peer.Member, answers []peer.Status) st
 			return s.Name + " leads this node's cluster. Start this node again to rejoin it"
 		}
 		running[s.ID] = true
-		if cmp.Or(cmp.Compare(s.LastTerm, newest.LastTerm), cmp.Compare(s.LastIndex, newest.LastIndex)) > 0 {
+		newer := cmp.Or(cmp.Compare(s.LastTerm, newest.LastTerm), cmp.Compare(s.LastIndex, newest.LastIndex)) > 0
+		if newer && !s.Damaged { // a damaged node cannot be recovered
 			newest = s
 		}
 	}
