@@ -136,6 +136,10 @@ func (m *metrics) observe(n *reporter, c *clock.Clock, front *server.Server, cat
 		func() float64 { return truth(n.membership.Removed()) })
 	gauge("trivet_replica_diverged", "1 if this node's data differs from the majority's, and it is waiting to be replaced.",
 		func() float64 { return truth(n.auditor.Diverged()) })
+	gauge("trivet_replica_damaged", "1 if this node's snapshot or cold data are damaged, and it is waiting for a fresh copy.",
+		func() float64 { return truth(n.dir.StateDamage() != nil) })
+	gauge("trivet_dropped_backups", "Backups that this node has made of committed writes which the cluster has lost.",
+		func() float64 { return float64(len(n.dir.Dropped())) })
 	gauge("trivet_replica_disputed", "1 if this node's data differs from another voter's, and no copy has a majority.",
 		func() float64 { return truth(n.auditor.Status().Disputed) })
 	gauge("trivet_replica_agreed_timestamp_seconds", "When a majority last had the same digest of the data as this node; 0 if not since its start.",

@@ -62,6 +62,10 @@ func (r *reporter) self() peer.Status {
 	listed, _ := r.group.Self()
 	found := r.auditor.Status()
 	lag, _ := r.health.Lag()
+	dropped := ""
+	if paths := r.dir.Dropped(); len(paths) > 0 {
+		dropped = paths[0]
+	}
 	return peer.Status{
 		Member: server.Member{
 			Name: r.cfg.Name, ID: r.group.ID(), Role: p.Role, Voter: listed.Voter, Alive: true, Term: p.Term, Applied: r.replica.Applied(),
@@ -71,6 +75,7 @@ func (r *reporter) self() peer.Status {
 			Stranded: r.group.Stranded(r.replica.Applied()), Behind: !r.replica.Current() || lag > health.MaxLag && !r.health.CaughtUp(),
 			SnapshotTime: snapshotTime(r.dir.NewestSnapshot().ID), BackupTime: r.backups.last.Load(),
 			Diverged: found.Diverged, Disputed: found.Disputed, AuditTime: found.Agreed, EvidenceTime: found.Evidence,
+			Damaged: r.dir.StateDamage() != nil, Dropped: dropped,
 		},
 		Skipped: r.replica.Skipped(), Applying: r.replica.Applying(), Delayed: r.replica.Delayed(),
 		LastIndex: p.LastIndex, LastTerm: p.LastTerm, Contact: p.Contact, Waits: p.Timeout, Watching: p.Watching, Life: r.dir.Life(),
@@ -286,6 +291,7 @@ func (r *reporter) conditions() []web.Condition {
 		{Name: "replayed", OK: r.health.CaughtUp() && r.replica.Current(), Detail: lag},
 		{Name: "progress", OK: problem == "", Detail: problem},
 		{Name: "consistent", OK: !r.auditor.Diverged(), Detail: "the node has diverged from the cluster, and is getting a fresh copy of the data"},
+		{Name: "intact", OK: r.dir.StateDamage() == nil, Detail: "the node's data is damaged, and it is getting a fresh copy"},
 	}
 	if r.cfg.StandbyOf != "" {
 		conditions = append(conditions, web.Condition{Name: "standby", OK: !r.external.standby.pending(), Detail: "the cluster is not a standby yet, which needs level 4"})

@@ -47,6 +47,7 @@ func TestProblemsWithoutQuorum(t *testing.T) {
 		{"", alive, alive, "although most voters answer", "do not answer"},
 		{"n1", stranded, down, "no reads or writes are answered", "drain queues"},
 		{"n1", stranded, alive, "n2 has fallen behind, and has no disk space", "no reads or writes"},
+		{"n1", server.Member{Alive: true, Damaged: true}, alive, "n2 has damaged data", "--recover"},
 		{"n1", alive, down, "trivet members remove n3", "--recover"},
 	} {
 		s := server.ClusterStatus{Node: server.Status{LeaderID: c.leader}, Members: []server.Member{alive, c.n2, c.n3}}
@@ -69,6 +70,23 @@ func TestProblemsOfMembership(t *testing.T) {
 		s.Node.LeaderID = "n1"
 		if err := admin.Problems(s); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}
+
+// A restart may be the fix for these, so they must not stop a rolling upgrade.
+func TestProblemsThatAllowARestart(t *testing.T) {
+	for want, m := range map[string]server.Member{
+		"n1 has a full disk":                         {DiskFull: true},
+		`n1 has kept its data from before in "/a/b"`: {Dropped: "/a/b"},
+	} {
+		m.Name, m.Alive, m.Voter = "n1", true, true
+		s := server.ClusterStatus{Node: server.Status{LeaderID: "n1"}, Members: []server.Member{m}}
+		if err := admin.Problems(s); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+		if err := admin.NodeProblems(s); err != nil {
+			t.Errorf("%s: %v", want, err)
 		}
 	}
 }

@@ -606,3 +606,33 @@ tests:
               summary: trivet has never been backed up
               description: Replicas do not protect against a mistaken deletion or the loss of all volumes. Schedule backups, or keep an archive.
               runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetneverbackedup
+  - name: damage that stays, and damage that is repaired
+    interval: 1m
+    input_series:
+      - {series: 'trivet_replica_damaged{job="t", instance="a"}', values: 1x10}
+      - {series: 'trivet_replica_damaged{job="t", instance="b"}', values: 0x3 1x2 0x4}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: TrivetReplicaDamaged, exp_alerts: []}
+      - eval_time: 6m
+        alertname: TrivetReplicaDamaged
+        exp_alerts:
+          - exp_labels: {severity: warning, job: t, instance: a}
+            exp_annotations:
+              summary: a has damaged data, and has not been repaired
+              description: It still votes, but serves no clients until it has a fresh copy. Start any voter that is down, and check its disk.
+              runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetreplicadamaged
+  - name: lost writes, until their backup is deleted
+    interval: 1m
+    input_series:
+      - {series: 'trivet_dropped_backups{job="t", instance="a"}', values: 0x2 1x3 0x3}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: TrivetWritesLost, exp_alerts: []}
+      - {eval_time: 8m, alertname: TrivetWritesLost, exp_alerts: []}
+      - eval_time: 4m
+        alertname: TrivetWritesLost
+        exp_alerts:
+          - exp_labels: {severity: critical, job: t, instance: a}
+            exp_annotations:
+              summary: trivet has lost acknowledged writes, and a has a backup of them
+              description: A voter has probably run on an older copy of its data directory. "trivet status" names the backup.
+              runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetwriteslost

@@ -49,6 +49,13 @@ groups:
           summary: "{{ $value }} of trivet's voters share a machine"
           description: If that machine fails, the cluster stops. "trivet doctor" names the nodes. Move one of them to another machine.
           runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetsharedmachine
+      - alert: TrivetWritesLost
+        expr: trivet_dropped_backups > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "trivet has lost acknowledged writes, and {{ $labels.instance }} has a backup of them"
+          description: A voter has probably run on an older copy of its data directory. "trivet status" names the backup.
+          runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetwriteslost
       - alert: TrivetReplicasDisputed
         expr: max by (namespace, job) (trivet_replica_disputed) == 1
         for: 1m
@@ -65,6 +72,14 @@ groups:
           summary: "{{ $labels.instance }} has diverged, and has not been replaced"
           description: It serves no clients until it has a fresh copy of the data. Its log says what it is waiting for.
           runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetreplicadiverged
+      - alert: TrivetReplicaDamaged
+        expr: trivet_replica_damaged == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has damaged data, and has not been repaired"
+          description: It still votes, but serves no clients until it has a fresh copy. Start any voter that is down, and check its disk.
+          runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetreplicadamaged
       - alert: TrivetReplicaReplaced
         expr: time() - (trivet_replica_evidence_timestamp_seconds > 0) < 86400
         labels: {severity: warning}

@@ -22,6 +22,7 @@ type Problem struct {
 const (
 	CheckProducers = "producers"
 	CheckWorkers   = "workers"
+	CheckWrites    = "writes"
 	CheckDisks     = "disks"
 	CheckStandby   = "standby"
 	CheckArchive   = "archive"
@@ -57,6 +58,11 @@ func (s *ClusterStatus) Diagnose() (found []Problem) {
 			"delete results or unwanted jobs, or add memory or disk space"})
 	}
 	for _, m := range s.Members {
+		if m.Dropped != "" {
+			found = append(found, Problem{CheckWrites, true,
+				fmt.Sprintf("the cluster has lost acknowledged writes, and %s has kept its data from before in %q", m.Name, m.Dropped),
+				`a voter has probably run on an older copy of its data directory; restore the jobs that you need from that file with "trivet restore --queue NAME", then run "trivet dropped delete" with its path on ` + m.Name})
+		}
 		if m.DiskFull && !m.Stranded {
 			found = append(found, Problem{CheckDisks, true, "the node " + m.Name + " has a full disk", "drain queues, free some space, or enlarge it"})
 		}

@@ -74,6 +74,9 @@ func NodeProblems(s server.ClusterStatus) error {
 		if m.Diverged {
 			errs = append(errs, fmt.Errorf("%s has diverged from the majority and serves no clients: it is getting a fresh copy; if this persists, check its log", m.Name))
 		}
+		if m.Damaged {
+			errs = append(errs, fmt.Errorf("%s has damaged data and serves no clients: it still votes, and gets a fresh copy once an intact node leads; if this persists, start any voter that is down, and check its disk", m.Name))
+		}
 		if !m.Alive {
 			errs = append(errs, noAnswer(m, s.Node.LeaderID != ""))
 		} else if !m.Voter {
@@ -129,7 +132,7 @@ func noLeader(s server.ClusterStatus) error {
 		if m.Alive {
 			alive++
 		}
-		if m.Alive && (!survivor.Alive || m.Applied > survivor.Applied) {
+		if m.Alive && !m.Damaged && (!survivor.Alive || m.Applied > survivor.Applied) {
 			survivor = m
 		}
 	}

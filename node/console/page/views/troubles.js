@@ -78,6 +78,7 @@ function* node(m) {
     yield ['bad', `${m.name} is unreachable.`, 'Restart it, and it will catch up. If it is gone for good, remove it and start another with --join.']
     return
   }
+  if (m.damaged) yield ['bad', `The data on ${m.name} is damaged.`, 'It serves no clients, and gets a fresh copy once an intact node leads. If this lasts, start any voter that is down, and check its disk.']
   if (m.diverged) {
     yield ['bad', `The data on ${m.name} differs from the majority's.`, 'It serves no clients, and gets a fresh copy automatically. If this lasts, its log says why.']
   } else if (m.evidence_time) {
