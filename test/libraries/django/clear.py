@@ -7,7 +7,7 @@ from django.contrib.sessions.backends.cache import SessionStore
 from django.core.cache import cache
 
 for n in range(int(os.environ['JOBS'])):
-    fulfil.delay('job%d' % n, 'user')
+    fulfil.delay(f'job{n}', 'user')
 session = SessionStore()
 session.create()
 cache.set('page', 'text')
