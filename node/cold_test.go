@@ -477,7 +477,7 @@ func (m *member) damageCold(mask byte) {
 	}
 }
 
-// TestColdReadFails has a node meet a fault in a read, a digest or a write. Only damage costs it its data.
+// TestColdReadFails has a node meet a fault in a read, a digest or a write. Only damage costs it its state.
 func TestColdReadFails(t *testing.T) {
 	t.Parallel()
 	// Each of these returns the error of the node that has the fault.
@@ -533,12 +533,11 @@ func TestColdReadFails(t *testing.T) {
 					t.Errorf("the node does not name the segment: %v", why)
 				}
 				<-popped
-				if renamed := m.id() != id; renamed != tc.damaged {
-					t.Errorf("%s has become %s", id, m.id())
+				if damage := m.dir.StateDamage(); (damage != nil) != tc.damaged || m.id() != id {
+					t.Errorf("%s has become %s, with the damage %v", id, m.id(), damage)
 				}
-				c.settled()
+				c.recovered()
 				c.sameState()
-				until(t, "the damaged data are deleted", func() bool { return len(m.dir.Aside()) == 0 })
 				q.check(m)
 			})
 		})
