@@ -5,7 +5,9 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -117,6 +119,82 @@ func TestRestoredNoPassYields(t *testing.T) {
 			t.Errorf("these can log in: %s", got)
 		}
 	})
+}
+
+// filesWith returns the files below a directory that contain a text.
+func filesWith(t *testing.T, dir, text string) (paths []string) {
+	err := filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
+		if err == nil && e.Type().IsRegular() {
+			if b, _ := os.ReadFile(path); bytes.Contains(b, []byte(text)) { // it may be gone
+				paths = append(paths, path)
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return paths
+}
+
+// TestStandbyAndAccess follows a primary first without its users, and then with them.
+func TestStandbyAndAccess(t *testing.T) {
+	t.Parallel()
+	const secret = "the-password-of-the-link"
+	primary := startCluster(t, 1, nil).members[0]
+	primary.acl("SETUSER", "default", "nopass")
+	primary.acl("SETUSER", "link", "on", ">"+secret, "~*", "+@all")
+	primary.acl("SETUSER", "early", "on", ">pw")
+	c := startCluster(t, 3, func(conf *Config) { conf.Password = "conf" })
+	leader := c.settled()
+	m, late := c.others(leader)[0], c.others(leader)[1]
+	m.mustAs("default", "conf", "ACL", "SETUSER", "ours", "on", ">pw")
+	syncs := 0
+	check := func(want string) {
+		t.Helper()
+		syncs++
+		primary.must("SET", "k", syncs)
+		until(t, "the standby has caught up", func() bool { return m.peek("k") == fmt.Sprint(syncs) })
+		if got := m.logins("open", "default:conf", "ours:pw", "early:pw", "later:pw"); got != want {
+			t.Errorf("step %d: these can log in: %s; want %s", syncs, got, want)
+		}
+	}
+	follow := []any{"RAFT", "FOLLOW", primary.conf.Redis, "AUTH", "link", secret}
+	late.stop()
+	m.mustAs("default", "conf", follow...)
+	late.start()
+	check("default:conf ours:pw")
+	primary.acl("SETUSER", "later", "on", ">pw")
+	primary.acl("DELUSER", "ours", "early")
+	check("default:conf ours:pw")
+	keys := func(m *member) []string {
+		paths, _ := filepath.Glob(filepath.Join(m.conf.DataDir, "link-*.key"))
+		return paths
+	}
+	until(t, "the node that was down has the key", func() bool { return len(keys(late)) == 1 })
+
+	m.mustAs("default", "conf", append(follow, "USERS", "ALL")...)
+	check("default:conf later:pw")
+	m.mustAs("default", "conf", "SAVE")
+	m.stop()
+	m.start()
+	primary.acl("SETUSER", "early", "on", ">pw")
+	primary.acl("DELUSER", "later")
+	primary.acl("SETUSER", "default", "resetpass", "nopass")
+	check("default:conf early:pw")
+	c.sameState()
+
+	if bytes.Contains(m.backupBytes(), []byte(sealedPrefix)) {
+		t.Error("a backup has the encrypted password")
+	}
+	for _, m := range c.members {
+		if paths := filesWith(t, m.conf.DataDir, secret); paths != nil {
+			t.Errorf("the password is in %q", paths)
+		}
+	}
+	last, _ := cutSealed(m.replica.Link().Password)
+	m.mustAs("default", "conf", "REPLICAOF", "NO", "ONE")
+	until(t, "the key is gone", func() bool { return leader.external.keys.load(last) == nil })
 }
 
 // An open cluster does not become the standby of a protected one unless somebody has chosen what happens to the users.

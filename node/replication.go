@@ -131,6 +131,9 @@ func (e *external) open(c *Config, b *backups) {
 // prepare returns a link that an operator has asked for as the log is to record it.
 func (e *external) prepare(ctx context.Context, l fsm.Link) (_ fsm.Link, err error) {
 	l.Users, err = e.policy.link(l.Users)
+	if err == nil && l.Password != "" && fsm.FeatureOwnUsers.On(e.replica.Level()) { // below that, a leader may be too old to decrypt it
+		l.Password, err = e.keys.seal(ctx, l.Password)
+	}
 	return l, err
 }
 
