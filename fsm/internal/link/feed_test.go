@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
@@ -152,7 +153,7 @@ var testStream = strings.Repeat("a", 40)
 
 func following(t testing.TB, standby bool) *follower {
 	f := &follower{Machine: fsmtest.New(t)}
-	f.Do(1000, "LINK|FOLLOW", "primary:6379", "", "secret", "", "")
+	f.Do(1000, "LINK|FOLLOW", "primary:6379", "", "secret", "", acl.ImportAll.Suffix())
 	f.session = num.Format(f.Do(1000, "LINK|OPEN").Int)
 	f.Do(1000, "LINK|AT", f.session, testStream, "0", "0", num.Format(exec.Bool(standby).Int), "")
 	return f
