@@ -107,6 +107,9 @@ func (f *Follow) planUsers(ctx context.Context) (option []any) {
 // leaveUsers notes what a standby with its own users lacks.
 func (f *Follow) leaveUsers(ctx context.Context, theirs map[string]user) {
 	ours, _ := f.cluster.users(ctx) // the nodes check again
+	if theirs != nil && !theirs[acl.Default].open() && ours[acl.Default].open() {
+		f.plan.warn("The primary needs a password, and this cluster needs none.")
+	}
 	maps.DeleteFunc(theirs, func(name string, _ user) bool { return ours[name] != nil })
 	lacks := ""
 	if len(theirs) > 0 {
