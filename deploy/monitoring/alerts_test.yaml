@@ -636,3 +636,19 @@ tests:
               summary: trivet has lost acknowledged writes, and a has a backup of them
               description: A voter has probably run on an older copy of its data directory. "trivet status" names the backup.
               runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetwriteslost
+  - name: a scraper without a login while the leader changes, and one that logs in while a node starts
+    interval: 1m
+    input_series:
+      - {series: 'trivet_names_withheld{job="anonymous", instance="a"}', values: 1x9 0x10}
+      - {series: 'trivet_names_withheld{job="anonymous", instance="b"}', values: 0x9 1x10}
+      - {series: 'trivet_names_withheld{job="logged-in", instance="a"}', values: 0x9 1x3 0x6}
+    alert_rule_test:
+      - {eval_time: 14m, alertname: TrivetScraperNotLoggedIn, exp_alerts: []}
+      - eval_time: 16m
+        alertname: TrivetScraperNotLoggedIn
+        exp_alerts:
+          - exp_labels: {severity: warning, job: anonymous}
+            exp_annotations:
+              summary: Prometheus does not log in to trivet, so it gets no metrics of queues
+              description: No alert about a queue can fire. Give the scraper a user and a password.
+              runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetscrapernotloggedin

@@ -63,7 +63,7 @@ server:
   redisVersion: ""
   # -- Keys to report in trivet_queue_length: `[celery, "rq:queue:default", "2/mail"]`, where `2/` selects a database
   queueMetrics: []
-  # -- Report every queue that trivet discovers in /metrics, which needs no login. If false, only the keys in queueMetrics are named
+  # -- Report every queue that trivet discovers in /metrics, to scrapers that log in. If false, only the keys in queueMetrics are named
   queueDiscoveryMetrics: true
   # -- debug, info, warn or error
   logLevel: info
@@ -334,6 +334,8 @@ prepare:
   enabled: true
 
 metrics:
+  # -- Secret with the `username` and `password` that the monitors log in with; if empty, the default user
+  loginSecret: ""
   serviceMonitor:
     # -- Create a ServiceMonitor for the Prometheus operator
     enabled: false
@@ -436,10 +438,14 @@ restore:
   source: ""
   # -- Claim that holds the backup, such as a previous release's FULLNAME-backup
   existingClaim: ""
+  # -- `take` replaces the users with the backup's. `skip` leaves them out even if auth is disabled. If empty, they are left out, and a cluster without a password refuses a backup that has some
+  users: ""
 
 standby:
   # -- `host:port` of the cluster or Redis that a new release follows until it is promoted; see docs/standby.md
   of: ""
+  # -- Take the primary's users, and follow their changes. The default user keeps this release's password
+  users: false
   # -- User that logs in there
   user: ""
   # -- Secret with that user's `password`

@@ -273,6 +273,14 @@ groups:
           summary: "{{ $labels.instance }} cannot load its new {{ $labels.file }} file"
           description: The node is still using the previous version. Its log has the reason.
           runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetfilefaulty
+      - alert: TrivetScraperNotLoggedIn
+        expr: max by (namespace, job) (trivet_names_withheld) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Prometheus does not log in to trivet, so it gets no metrics of queues
+          description: No alert about a queue can fire. Give the scraper a user and a password.
+          runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetscrapernotloggedin
       - alert: TrivetUpgradeUnfinished
         expr: max by (namespace, job) (trivet_newest_level) > max by (namespace, job) (trivet_level)
         for: 1h

@@ -146,3 +146,28 @@ volumes:
   {{- toYaml . | nindent 2 }}
 {{- end }}
 {{- end }}
+
+{{/* How a monitor logs in, without which /metrics names no queues. */}}
+{{- define "trivet.scrapeLogin" -}}
+{{- if or .Values.auth.enabled .Values.metrics.loginSecret }}
+basicAuth:
+  {{- with .Values.metrics.loginSecret }}
+  username: {name: {{ . }}, key: username}
+  password: {name: {{ . }}, key: password}
+  {{- else }}
+  username: {name: {{ include "trivet.fullname" . }}-metrics, key: username}
+  password: {name: {{ include "trivet.passwordSecret" . }}, key: {{ .Values.auth.passwordKey | quote }}}
+  {{- end }}
+{{- if .Values.tls.enabled }}
+{{- $secret := include "trivet.tlsSecret" . }}
+scheme: https
+tlsConfig:
+  serverName: {{ include "trivet.fullname" . }}-0.{{ include "trivet.peersDomain" . }}
+  ca: {secret: {name: {{ $secret }}, key: ca.crt}}
+  {{- if eq .Values.tls.authClients "yes" }}
+  cert: {secret: {name: {{ $secret }}, key: tls.crt}}
+  keySecret: {name: {{ $secret }}, key: tls.key}
+  {{- end }}
+{{- end }}
+{{- end }}
+{{- end }}

@@ -93,6 +93,9 @@
 {{- with .of }}
 - {name: TRIVET_STANDBY_OF, value: {{ . | quote }}}
 {{- end }}
+{{- if .users }}
+- {name: TRIVET_STANDBY_USERS, value: "yes"}
+{{- end }}
 {{- with .user }}
 - {name: TRIVET_PRIMARY_USER, value: {{ . | quote }}}
 {{- end }}

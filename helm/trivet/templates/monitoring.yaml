@@ -17,6 +17,9 @@ spec:
     - port: http
       path: /metrics
       interval: {{ .interval }}
+      {{- with include "trivet.scrapeLogin" $ | trim }}
+      {{- . | nindent 6 }}
+      {{- end }}
       {{- range $key := list "scrapeTimeout" "relabelings" "metricRelabelings" }}
       {{- with get $monitor $key }}
       {{- dict $key . | toYaml | nindent 6 }}
@@ -40,6 +43,9 @@ spec:
     - port: http
       path: /metrics
       interval: {{ .interval }}
+      {{- with include "trivet.scrapeLogin" $ | trim }}
+      {{- . | nindent 6 }}
+      {{- end }}
       {{- range $key := list "scrapeTimeout" "relabelings" "metricRelabelings" }}
       {{- with get $monitor $key }}
       {{- dict $key . | toYaml | nindent 6 }}
@@ -89,4 +95,15 @@ data:
   trivet.json: |-
     {{- $.Files.Get "files/dashboard.json" | nindent 4 }}
 {{- end }}
+{{- end }}
+{{- if and .Values.auth.enabled (not .Values.metrics.loginSecret) (or (.Values.metrics.serviceMonitor).enabled (.Values.metrics.podMonitor).enabled) }}
+---
+# A monitor takes the user name only from a Secret, and auth.existingSecret may have none.
+apiVersion: v1
+kind: Secret
+metadata:
+  {{- include "trivet.metadata" (dict "root" . "suffix" "-metrics") | nindent 2 }}
+type: Opaque
+data:
+  username: {{ b64enc "default" }}
 {{- end }}

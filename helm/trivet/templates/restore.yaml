@@ -14,5 +14,9 @@ spec:
     {{- $source := ternary . (printf "/restore/%s" (trimPrefix "/" .)) $s3 }}
     {{- $claim := ternary "" $.Values.restore.existingClaim $s3 }}
     {{- $full := include "trivet.fullname" $ }}
-    {{- include "trivet.jobPod" (dict "root" $ "args" (list "kubernetes" "restore" $full $source) "s3" $s3 "claim" $claim "path" "/restore" "account" (print $full "-prepare")) | nindent 4 }}
+    {{- $args := list "kubernetes" "restore" $full $source }}
+    {{- with $.Values.restore.users }}
+    {{- $args = append $args (ternary "--users" "--skip-users" (eq . "take")) }}
+    {{- end }}
+    {{- include "trivet.jobPod" (dict "root" $ "args" $args "s3" $s3 "claim" $claim "path" "/restore" "account" (print $full "-prepare")) | nindent 4 }}
 {{- end }}
