@@ -116,6 +116,22 @@ func clockCollector(c *clock.Clock) collector {
 	}, skewDesc)
 }
 
+var (
+	timeAheadDesc  = prometheus.NewDesc("trivet_time_ahead_seconds", "How far the cluster's time, by which keys expire, is ahead of the clocks of a majority.", nil, nil)
+	setBackDesc    = prometheus.NewDesc("trivet_time_set_back_seconds", "By how much the cluster's time was last set back; 0 if it never was.", nil, nil)
+	setBackAgeDesc = prometheus.NewDesc("trivet_time_set_back_age_seconds", "How long ago the cluster's time was last set back; 0 if it never was.", nil, nil)
+)
+
+// timeCollector tells how wrong the cluster's time is, and was.
+func timeCollector(r *replica.Replica) collector {
+	return newCollector(func(out samples) {
+		t := r.TimeStatus()
+		out.gauge(timeAheadDesc, t.Ahead.Seconds())
+		out.gauge(setBackDesc, t.LastStep.Seconds())
+		out.gauge(setBackAgeDesc, t.Since.Seconds())
+	}, timeAheadDesc, setBackDesc, setBackAgeDesc)
+}
+
 // diskCollector measures the file system of the data directory, where the system can tell.
 func diskCollector(space func() (size, free uint64, err error)) collector {
 	return newCollector(func(out samples) {
@@ -245,7 +261,7 @@ func (r stateReader) open() queues.Do {
 		if r.stopping.Load() {
 			return resp.Nil, errors.New("the node is stopping")
 		}
-		now := r.replica.Now()
+		now := r.replica.LogTime()
 		switch {
 		case words[0] == "SELECT":
 			var err error

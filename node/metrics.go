@@ -168,7 +168,7 @@ func (m *metrics) observe(n *reporter, c *clock.Clock, front *server.Server, cat
 	gauge("trivet_max_memory_bytes", "Data size at which writes that add data fail; 0 for no limit.",
 		func() float64 { return float64(n.replica.Summary().MaxMemory) })
 	m.registry.MustRegister(keyspaceCollector(n.replica), clusterCollector(n.group, n.links.peers), clockCollector(c), diskCollector(space),
-		newCollector(n.external.collect, externalDescs...), problemsCollector(n),
+		newCollector(n.external.collect, externalDescs...), problemsCollector(n), timeCollector(n.replica),
 		&cachedCollector{log: n.cfg.Log, Collector: newQueueLengths(n.cfg, n.replica, nil), replica: n.replica})
 	if n.cfg.QueueNames == "yes" {
 		m.registry.MustRegister(&cachedCollector{log: n.cfg.Log, Collector: &queues.Collector{Do: stateReader{n.replica, front, catalog, n.stopping}.connect}, replica: n.replica})

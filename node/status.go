@@ -124,6 +124,8 @@ func (r *reporter) local() server.Status {
 		}
 	}
 	s.Link, s.Feed = r.external.status()
+	clock := r.replica.TimeStatus()
+	s.Time = backend.TimeStatus{AheadMillis: clock.Ahead.Milliseconds(), SetBackMillis: clock.LastStep.Milliseconds(), SetBackAge: clock.Since.Milliseconds()}
 	s.IgnoredPrimary = r.external.standby.ignored()
 	s.ExpiredKeys, s.EvictedKeys, s.DataBytes = sum.Expired, sum.Evicted, sum.Bytes
 	s.ExpiringHashes, s.ExpiredFields, s.PopsInTransit = sum.ExpiringHashes, sum.ExpiredFields, sum.PopsInTransit

@@ -574,6 +574,33 @@ tests:
               summary: trivet refuses new jobs (max-memory)
               description: Producers get errors, because the cluster or a queue is at a limit. "trivet status" says what to do.
               runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetproducersrefused
+  - name: a time that stays a day ahead, one that is set back between two scrapes, and one that is right
+    interval: 1m
+    input_series:
+      - {series: 'trivet_time_ahead_seconds{job="stays", instance="a"}', values: 86400x70}
+      - {series: 'trivet_time_ahead_seconds{job="right", instance="a"}', values: 0.3x70}
+      - {series: 'trivet_time_set_back_seconds{job="right", instance="a"}', values: 0x70}
+      - {series: 'trivet_time_set_back_age_seconds{job="right", instance="a"}', values: 0x70}
+      - {series: 'trivet_time_set_back_seconds{job="returns", instance="a"}', values: 0 86400x69}
+      - {series: 'trivet_time_set_back_age_seconds{job="returns", instance="a"}', values: 0 10+60x69}
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: TrivetTimeAhead
+        exp_alerts:
+          - exp_labels: {severity: critical, job: stays}
+            exp_annotations:
+              summary: trivet's time is 1d 0h 0m 0s ahead of its machines' clocks
+              description: Keys with an absolute deadline expire early, and scheduled jobs run early. The time is only set back from cluster level 6 on.
+              runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivettimeahead
+      - eval_time: 1m
+        alertname: TrivetTimeSetBack
+        exp_alerts:
+          - exp_labels: {severity: warning, job: returns}
+            exp_annotations:
+              summary: trivet's time was 1d 0h 0m 0s ahead, and has been set back
+              description: Keys may have expired early. Keys and delayed jobs that were given a long duration meanwhile are late. Check the machines' time synchronization.
+              runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivettimesetback
+      - {eval_time: 62m, alertname: TrivetTimeSetBack, exp_alerts: []}
   - name: voters that share a machine, and some that do so only during a drain
     interval: 1m
     input_series:

@@ -110,6 +110,21 @@ groups:
           summary: "The clock of {{ $labels.instance }} is off by {{ $value | humanizeDuration }}, compared with the other nodes"
           description: Keys may expire that much early or late, up to half a second. Check the machine's time synchronization, such as chrony.
           runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetclockskew
+      - alert: TrivetTimeAhead
+        expr: max by (namespace, job) (trivet_time_ahead_seconds) > 5
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "trivet's time is {{ $value | humanizeDuration }} ahead of its machines' clocks"
+          description: Keys with an absolute deadline expire early, and scheduled jobs run early. The time is only set back from cluster level 6 on.
+          runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivettimeahead
+      - alert: TrivetTimeSetBack
+        expr: max by (namespace, job) (trivet_time_set_back_seconds and trivet_time_set_back_age_seconds < 3600) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "trivet's time was {{ $value | humanizeDuration }} ahead, and has been set back"
+          description: Keys may have expired early. Keys and delayed jobs that were given a long duration meanwhile are late. Check the machines' time synchronization.
+          runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivettimesetback
       - alert: TrivetMachineBusy
         expr: trivet_pause_seconds > 0.3
         for: 15m

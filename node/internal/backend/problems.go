@@ -28,6 +28,7 @@ const (
 	CheckArchive   = "archive"
 	CheckBackup    = "backup"
 	CheckMachines  = "machines"
+	CheckTime      = "time"
 )
 
 // A Refusal is a reason why producers get errors.
@@ -52,7 +53,7 @@ const staleArchive = 60
 
 // Diagnose returns the problems that follow from the rest of s.
 func (s *ClusterStatus) Diagnose() (found []Problem) {
-	found = s.Node.refusals()
+	found = append(s.Node.refusals(), s.Node.Time.problems()...)
 	if s.Node.JobsHeld {
 		found = append(found, Problem{CheckWorkers, true, "workers get no more jobs, because there is no space for their results and subtasks",
 			"delete results or unwanted jobs, or add memory or disk space"})
@@ -84,6 +85,25 @@ func (s *ClusterStatus) Diagnose() (found []Problem) {
 			"that is fine for a trial, but in production give each node its own machine; in the Helm chart, set podAntiAffinityPreset=hard"})
 	}
 	return found
+}
+
+// The alerts TrivetTimeAhead and TrivetTimeSetBack have the same thresholds.
+const (
+	farAhead      = 5 * time.Second
+	recentSetBack = time.Hour
+)
+
+func (t TimeStatus) problems() []Problem {
+	duration := func(ms int64) time.Duration { return (time.Duration(ms) * time.Millisecond).Round(time.Second) }
+	switch {
+	case t.AheadMillis > farAhead.Milliseconds():
+		return []Problem{{CheckTime, true, fmt.Sprintf("the cluster's time is %v ahead of its machines' clocks, so absolute deadlines pass early", duration(t.AheadMillis)),
+			"the leader sets it back within a minute, once the cluster has level 6: finish the upgrade, and remove --max-level"}}
+	case t.SetBackMillis > 0 && t.SetBackAge < recentSetBack.Milliseconds():
+		return []Problem{{CheckTime, false, fmt.Sprintf("the cluster's time was set back by %v, %v ago", duration(t.SetBackMillis), duration(t.SetBackAge)),
+			"check the machines' time synchronization; keys and delayed jobs that were given a long duration while the time was ahead are late by as much"}}
+	}
+	return nil
 }
 
 func (s *Status) refusals() (found []Problem) {

@@ -104,10 +104,19 @@ type Status struct {
 	Refused    []Refusal   `json:"refused,omitempty"`
 	FullQueues []FullQueue `json:"full_queues,omitempty"`
 
+	Time TimeStatus `json:"time"`
+
 	// These are only for INFO.
 	ExpiringHashes [fsm.Databases]int `json:"-"` // by database, the hashes with fields that expire
 	ExpiredFields  uint64             `json:"-"`
 	PopsInTransit  int                `json:"-"`
+}
+
+// A TimeStatus says how the cluster's time, by which keys expire, compares with the voters' clocks.
+type TimeStatus struct {
+	AheadMillis   int64 `json:"ahead_ms"`        // of the clocks of a majority; 0 if it is not, or if that is not known
+	SetBackMillis int64 `json:"set_back_ms"`     // the last step back; 0 for none
+	SetBackAge    int64 `json:"set_back_age_ms"` // how long ago that was
 }
 
 // A ClusterStatus is what RAFT STATUS answers, as JSON.
