@@ -132,13 +132,13 @@ func reopen(t *testing.T, old, this, form, dialect string) {
 	case "archive":
 		n.Kill()
 		n = startNode(t, this, flags...)
-		output(t, "", this, "restore", archive, "--at", "latest", "--addr", n.Redis)
+		output(t, "", this, "restore", archive, "--at", "latest", "--users", "--addr", n.Redis)
 	case "backup":
 		file := filepath.Join(t.TempDir(), "all.backup")
 		output(t, "", old, "backup", "--addr", n.Redis, "--output", file)
 		n.Kill()
 		n = startNode(t, this, flags...)
-		output(t, "", this, "restore", file, "--addr", n.Redis)
+		output(t, "", this, "restore", file, "--users", "--addr", n.Redis)
 	default:
 		takeOver(t, n, this, saved)
 	}
