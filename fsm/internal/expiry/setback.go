@@ -5,12 +5,10 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
-	"github.com/trivetdb/trivet/fsm/internal/jobs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/num"
-	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -19,8 +17,6 @@ var Commands = exec.Family{"TX|SETBACK": {Run: setBack}}
 
 // setBack takes the Total of the exec.Setback that the leader has seen, and how many milliseconds to go back. It replies
 // whether it has. It has not if the time was set back meanwhile, or if an expired key is left, which would come back to life.
-//
-// Deadlines do not move, since the state cannot tell those that were computed from the wrong time from the others.
 func setBack(tx *exec.Tx, args [][]byte) resp.Value {
 	s := tx.Store()
 	seen, ok := num.Parse(args[1])
@@ -32,11 +28,13 @@ func setBack(tx *exec.Tx, args [][]byte) resp.Value {
 		return exec.Bool(false)
 	}
 	s.Setback = exec.Setback{Total: seen + by, Last: by, At: s.Setback.LogTime(s.Now)}
+	if !s.Follows() { // a standby's deadlines go by the time of its primary
+		allocated := tx.Allocated()
+		newShift(s, by).apply()
+		tx.Allocate(allocated - tx.Allocated()) // the time has to return, whatever that takes
+	}
 	s.Now -= by
 	tx.Now = s.Now
-	if !s.Follows() { // a standby's jobs go by the time of its primary
-		keepLeases(s, by)
-	}
 	rewindRecords(s, by)
 	s.Recorder.CutOff() // the marks of a stream only grow
 	s.Entry.EndsWindow = true
@@ -47,27 +45,6 @@ func setBack(tx *exec.Tx, args [][]byte) resp.Value {
 func hasExpired(s *exec.Store) bool {
 	d, _ := NextDue(&s.Keys, keyspace.JobsDB)
 	return d != nil && d.At <= s.Now && !s.Follows()
-}
-
-// keepLeases lets leases, and all else in the job tables that can only be a duration, keep the time that they have left.
-// This work is not charged: the time has to return however many there are.
-func keepLeases(s *exec.Store, by int64) {
-	tx := s.NewTx(true)
-	for tx.DB = range keyspace.Databases {
-		for _, o := range slices.Collect(s.Keys.DBs[keyspace.JobsDB+tx.DB].All()) {
-			t, list := jobs.Table(o.Key[0]), []byte(o.Key[1:])
-			if t == jobs.Delayed {
-				continue
-			}
-			var fields []value.Item
-			due := &jobs.TableOf(tx, t, list).Due
-			due.Each(0, due.Size(), false, func(it value.Item) { fields = append(fields, it) })
-			for _, f := range fields {
-				jobs.Retime(tx, t, list, f.Member, int64(f.Score)-by)
-			}
-			s.Measure()
-		}
-	}
 }
 
 // rewindRecords moves the times that the state keeps about itself, so that none is in the future.

@@ -42,6 +42,8 @@ func TestSetBack(t *testing.T) {
 	m.DoSub(right, "QUEUE|ADD", "later", "x", "AT", fmt.Sprint(right+2*day))
 	m.DoSub(wrong, "QUEUE|ADD", "jobs", "x", "ID", "a", "WINDOW", "5000")
 	m.Lease(wrong, "jobs", "LEASE", "1000")
+	m.Do(wrong, "SET", "lock", "x", "PX", "30000")
+	m.DoSub(wrong, "QUEUE|ADD", "soon", "x", "DELAY", "1000")
 	m.Do(wrong, "XADD", "stream", "*", "f", "v")
 	m.Do(wrong, "FEED|KEEP", "")
 	if !setBack(m, wrong, 0, day) || m.State.Now() != right || m.State.LogTime() != wrong {
@@ -58,13 +60,14 @@ func TestSetBack(t *testing.T) {
 	m.Do(wrong, "SET", "new", "x", "PXAT", fmt.Sprint(right+5000))
 	wantInt(m, 4900, wrong+100, "PTTL", "new") // a reader that was told its time before the step
 	wantInt(m, 2*day, wrong, "PTTL", "old")
+	wantInt(m, 30000, wrong, "PTTL", "lock")
 	if id := m.Do(wrong, "XADD", "stream", "*", "f", "v").Str; id != fmt.Sprint(wrong, "-1") {
 		t.Errorf("the next ID is %s", id)
 	}
 	m.Entry(wrong + 999)
-	wantInt(m, 0, wrong+999, "LLEN", "jobs")
+	wantInt(m, 0, wrong+999, "EXISTS", "jobs", "soon")
 	m.Entry(wrong + 1000)
-	wantInt(m, 1, wrong+1000, "LLEN", "jobs")
+	wantInt(m, 2, wrong+1000, "EXISTS", "jobs", "soon")
 	m.DoSub(wrong+4999, "QUEUE|ADD", "jobs", "x", "ID", "a")
 	wantInt(m, 1, wrong+4999, "LLEN", "jobs")
 	m.DoSub(wrong+5000, "QUEUE|ADD", "jobs", "x", "ID", "a")
@@ -88,6 +91,25 @@ func TestSetBackRevivesNoKey(t *testing.T) {
 		}
 	}
 	wantInt(m, 0, wrong, "DBSIZE")
+}
+
+// No limit on requests keeps a small cluster with many locks from setting its time back.
+func TestSetBackOfManyKeys(t *testing.T) {
+	t.Parallel()
+	m := fsmtest.New(t).Set("node-memory", fmt.Sprint(128<<20)).LeastWorkLimit()
+	m.Checks = false
+	for round := range 101 {
+		g := new(fsm.Group)
+		for i := range 1000 {
+			g.Add(fsm.Lookup("SET"), fsmtest.Bulks("", fmt.Sprint(round, ":", i), "x", "PX", fmt.Sprint(1000+round)), nil)
+		}
+		m.Pipeline(wrong, 0, g)
+	}
+	if !setBack(m, wrong, 0, day) {
+		t.Fatal("the time was not set back")
+	}
+	wantInt(m, 1099, wrong, "PTTL", "99:999")
+	wantInt(m, 1100+day, wrong, "PTTL", "100:0")
 }
 
 // Whatever a state holds, it can be decoded after a step back, and the copy goes on as it does.

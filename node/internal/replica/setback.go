@@ -50,6 +50,6 @@ func (r *Replica) setTimeBack(ctx context.Context) {
 	done, err := r.Do(ctx, "TX|SETBACK", strconv.FormatInt(total, 10), strconv.FormatInt(ahead, 10))
 	if err == nil && done.Int == 1 { // or else the next tick tries again
 		r.log.Warn("set the cluster's time back, since it was ahead of the clocks of a majority; "+
-			"keys and delayed jobs that were given a duration meanwhile are late by as much", "by", millis(ahead))
+			"keys and delayed jobs that were given a long duration meanwhile are late by as much", "by", millis(ahead))
 	}
 }
