@@ -56,10 +56,12 @@ func (c *client) close() {
 	}
 }
 
-func (c *client) connect() bool {
+func (c *client) connect() bool { return c.connectTo(pick(c.rand, c.members()...).Name) }
+
+func (c *client) connectTo(host string) bool {
 	ctx, cancel := context.WithTimeout(c.ctx, 500*time.Millisecond)
 	defer cancel()
-	c.node = pick(c.rand, c.members()...).Name
+	c.node = host
 	conn, err := c.world.Dial(ctx, "tcp", c.node+redisPort)
 	if err != nil {
 		return false

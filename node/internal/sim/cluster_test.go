@@ -47,13 +47,16 @@ func (c *cluster) add(founder bool) *member {
 	defer c.mu.Unlock()
 	s, name := c.scenario, hostName(c.added)
 	ctx, quit := context.WithCancel(c.ctx)
-	m := &member{Machine: c.world.Machine(name), cluster: c, quit: quit, config: baseConfig(name)}
+	m := &member{Machine: c.world.Machine(name), cluster: c, number: c.added, quit: quit, config: baseConfig(name)}
 	if len(s.Hosts) > 0 {
 		m.size = s.Hosts[c.added%len(s.Hosts)]
 	}
 	c.added++
 	m.config.OnFollower, m.config.SnapshotBytes = s.OnFollower, strconv.Itoa(s.SnapshotBytes)
 	m.config.HeartbeatTimeout, m.config.DeadAfter = s.Heartbeat, s.DeadAfter
+	if s.Open {
+		m.config.PeerSecret, m.config.PeerAuth = "", node.AuthOff
+	}
 	if founder {
 		m.config.BootstrapExpect = s.Nodes
 	}
@@ -157,6 +160,9 @@ func (c *cluster) inspect(ctx context.Context) {
 				if s.Diverged || s.Disputed {
 					c.trace.violate("replicas differ, or the audit is wrong: %s has diverged=%t and disputed=%t", m.Name, s.Diverged, s.Disputed)
 				}
+				if s.Dropped != "" && !c.scenario.Forgetful {
+					c.trace.violate("a node believes that committed writes are lost: %s keeps %s", m.Name, s.Dropped)
+				}
 			}
 			if round%digestEvery != 0 || len(c.scenario.Hosts) > 0 && round%coldDigestEvery != 0 {
 				continue
@@ -168,9 +174,10 @@ func (c *cluster) inspect(ctx context.Context) {
 	}
 }
 
-// converged returns nil if all members are at the same index. The checker compares their digests.
+// converged returns nil if all members are at the same index, with the same digest.
 func (c *cluster) converged(context.Context) error {
 	var indexes []uint64
+	sums := map[string]bool{}
 	for _, m := range c.members() {
 		n := m.running()
 		if n == nil {
@@ -181,10 +188,13 @@ func (c *cluster) converged(context.Context) error {
 			return fmt.Errorf("%s has no digest: %w", m.Name, err)
 		}
 		c.checker.Digest(m.Name, index, sum)
-		indexes = append(indexes, index)
+		indexes, sums[sum] = append(indexes, index), true
 	}
 	if slices.Min(indexes) != slices.Max(indexes) {
 		return fmt.Errorf("the members are at the indexes %v", indexes)
+	}
+	if len(sums) > 1 {
+		return fmt.Errorf("the members differ at index %d", indexes[0])
 	}
 	return nil
 }

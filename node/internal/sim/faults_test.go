@@ -41,20 +41,24 @@ var faults = []struct {
 	{"flipped-bit", func(f *fault) { f.damage("a bit is flipped", 1<<f.rand.IntN(8)) }},
 	{"bad-sector", func(f *fault) { f.damage("a byte is unreadable", 0) }},
 	{"clock", (*fault).skewClock},
+	{"clocks", (*fault).skewClocks},
 	{"transfer", (*fault).transfer},
 	{"snapshot", (*fault).snapshot},
 	{"remove", (*fault).remove},
 	{"grow", (*fault).grow},
 	{"new-disk", (*fault).newDisk},
+	{"damage-and-new-disk", (*fault).damageAndNewDisk},
+	{"copies", (*fault).copies},
 	{"long-entry", (*fault).longEntry},
 }
 
 // A nemesis injects the faults of a scenario. They overlap.
 type nemesis struct {
 	*cluster
-	skewed    atomic.Bool // a clock has been wrong
-	changing  sync.Mutex  // held during a change of the members; only tried
-	computing sync.Mutex  // held during a long entry; only tried
+	clocks    wrongClocks
+	changing  sync.Mutex // held during a change of the members; only tried
+	computing sync.Mutex // held during a long entry; only tried
+	copying   sync.Mutex // held while copies run; only tried
 	// Damage and a full disk can each cost a node its data, and one at a time is the budget. Full disks share
 	// this lock; it is only tried.
 	risking sync.RWMutex
@@ -76,6 +80,10 @@ func (n *nemesis) run(ctx context.Context, r *rand.Rand) {
 	for sleep(ctx, around(r, n.interval())) {
 		f := &fault{nemesis: n, ctx: ctx, rand: fork(r)}
 		f.aim()
+		if n.scenario.Forgetful {
+			active.Go(f.olderCopy)
+			continue
+		}
 		name := pick(r, n.scenario.Faults...)
 		for _, kind := range faults {
 			if kind.name == name {
@@ -207,7 +215,7 @@ func (f *fault) crashAtDisk() {
 	var left atomic.Int64
 	left.Store(1 + f.rand.Int64N(12))
 	f.victim.OnDisk(func(op memfs.Op, path string) {
-		if op != memfs.Read && strings.Contains(path, part) && !strings.HasSuffix(path, "/applying") && left.Add(-1) == 0 {
+		if op != memfs.Read && strings.Contains(path, part) && !strings.HasSuffix(path, "/applying") && !strings.HasSuffix(path, "/timeline") && left.Add(-1) == 0 {
 			f.note("crashes at %s %s, and is down for %v", op, path, down)
 			f.victim.end(how, down)
 		}
@@ -244,13 +252,6 @@ func (f *fault) fullDisk() {
 	f.lasts *= 4
 	f.victim.FillDisk(leave)
 	f.hold(fmt.Sprintf("the disk has %d bytes free", leave), f.victim.UnfillDisk)
-}
-
-func (f *fault) skewClock() {
-	by := pick[time.Duration](f.rand, 1, -1) * between(f.rand, 10*time.Millisecond, time.Hour)
-	f.skewed.Store(true)
-	f.victim.SkewClock(by)
-	f.hold(fmt.Sprintf("the clock is off by %v", by), func() { f.victim.SkewClock(0) })
 }
 
 // operate has an operator give a command to the victim, if it runs.

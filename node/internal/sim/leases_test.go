@@ -3,14 +3,13 @@ package sim
 import (
 	"context"
 	"strconv"
-	"sync/atomic"
 	"time"
 )
 
 // leases are keys that expire. A key that was seen gone never comes back. As long as no clock
 // has been wrong, no key expires early, and all have expired in the end. A key may expire late,
 // since readers are told the time of an entry for as long as that is not committed.
-type leases struct{ skewed *atomic.Bool }
+type leases struct{ wrong *wrongClocks }
 
 // expirySlack allows for the cluster's time being in whole milliseconds.
 const expirySlack = 2 * time.Millisecond
@@ -36,7 +35,7 @@ func (ls leases) work(ctx context.Context, c *client) {
 				continue
 			case gone && !isNil(reply):
 				c.trace.violate("an expired key comes back: %s at %s", key, c.node)
-			case ls.skewed.Load():
+			case ls.wrong.count() > 0:
 			case isNil(reply) && time.Now().Before(earliest):
 				c.trace.violate("a key expires early: %s at %s, by %v", key, c.node, time.Until(earliest))
 			}
@@ -46,7 +45,7 @@ func (ls leases) work(ctx context.Context, c *client) {
 }
 
 func (ls leases) check(c *client) {
-	if ls.skewed.Load() {
+	if ls.wrong.count() > 0 {
 		return
 	}
 	for end := time.Now().Add(expireWithin); ; time.Sleep(200 * time.Millisecond) {

@@ -22,6 +22,7 @@ func TestLongEntries(t *testing.T) {
 				s := drawScenario(r)
 				s.World, s.OnFollower, s.ColdStart = virtual.Calm, node.Forward, false
 				s.Faults, s.Harmless, s.Hosts = []string{"long-entry"}, true, nil
+				s.Forgetful = false
 				var trace strings.Builder
 				if result := runScenario(seed, s, r, &trace); len(result.Violations) > 0 {
 					t.Errorf("-seed %d: %s\n%s", seed, result.Violations[0], Excerpt(trace.String(), 40))

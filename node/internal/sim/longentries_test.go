@@ -54,7 +54,7 @@ func (r *run) undisturbed(ctx context.Context) {
 	for sleep(ctx, statusEvery) {
 		for _, m := range r.members() {
 			if n := m.running(); n == nil || !n.Serves() || n.Status().Term != term {
-				r.trace.violate("a long entry disturbs the cluster: %s is down, is not ready, or has left term %d", m.Name, term)
+				r.trace.violate("a harmless fault disturbs the cluster: %s is down, is not ready, or has left term %d", m.Name, term)
 				return
 			}
 		}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -18,9 +19,11 @@ import (
 type member struct {
 	*virtual.Machine
 	cluster *cluster
+	number  int // in the order in which the members were added, from 0
 	config  node.Config
 	size    hostSize
 	quit    context.CancelFunc // ends the member for good
+	spoiled atomic.Bool        // a fault has damaged its data
 
 	mu        sync.Mutex
 	process   *process
@@ -84,7 +87,7 @@ func (m *member) run(p *process) {
 			case err := <-n.Fatal():
 				if errors.Is(err, consensus.ErrOutgrown) {
 					p.note(kindRun, "while stopping: %v", err)
-					m.setForfeit(true)
+					m.allowForfeit()
 				}
 			case <-ctx.Done():
 			}
@@ -96,30 +99,22 @@ func (m *member) run(p *process) {
 // failed judges the error with which a process ends. It may find damage only where a fault has made some.
 func (m *member) failed(p *process, err error, expected bool) {
 	if p.alive() && errors.Is(err, consensus.ErrOutgrown) {
-		m.setForfeit(true)
+		m.allowForfeit()
 	}
 	switch {
 	case !p.alive():
-	case expected && (!errors.Is(err, store.ErrDamaged) || m.isForfeit()):
+	case expected && (!errors.Is(err, store.ErrDamaged) || m.spoiled.Load()):
 		p.note(kindRun, "exits: %v", err)
 	default:
 		m.cluster.trace.violate("a node fails: %s: %v", p.name, err)
 	}
 }
 
-// setForfeit says whether the node may give up the data that it has now.
-func (m *member) setForfeit(forfeit bool) {
+// allowForfeit lets the node give up the data that it has now.
+func (m *member) allowForfeit() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.forfeit = ""; forfeit {
-		m.forfeit = m.id
-	}
-}
-
-func (m *member) isForfeit() bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.forfeit != "" && m.forfeit == m.id
+	m.forfeit = m.id
 }
 
 // identified checks that a node keeps its data. One that sets them aside gets a new ID.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -61,11 +62,17 @@ func runScenario(seed uint64, s scenario, random *rand.Rand, out io.Writer) Resu
 	ctx, stop := context.WithCancel(context.Background())
 	r.cluster = &cluster{
 		scenario: s, world: virtual.NewWorld(r.rand, s.World), trace: trace, ctx: ctx,
-		checker: safety.New(func(text string) { trace.violate("%s", text) }),
+		checker: safety.New(func(text string) {
+			if !s.Forgetful {
+				trace.violate("%s", text)
+			}
+		}),
 	}
 	r.nemesis = &nemesis{cluster: r.cluster}
 	votes := &ballots{checker: r.checker, asked: map[string]ballot{}}
-	r.world.Net.Tap(votes.tap)
+	if s.Open {
+		r.world.Net.Tap(votes.tap)
+	}
 	for range s.Nodes {
 		r.add(true)
 	}
@@ -79,7 +86,7 @@ func runScenario(seed uint64, s scenario, random *rand.Rand, out io.Writer) Resu
 	})
 
 	r.play()
-	if s.Nodes > 1 && votes.count() == 0 && !trace.failed() {
+	if s.Open && s.Nodes > 1 && votes.count() == 0 && !trace.failed() {
 		trace.violate("no vote was seen on the network: has the format of raft's messages changed?")
 	}
 
@@ -142,10 +149,22 @@ func (r *run) startClients() (stop func()) {
 			})
 		}
 	}
+	stop = func() {
+		cancel()
+		working.Wait()
+	}
+	if r.scenario.Forgetful {
+		start(&ledger{}, 3)
+		return stop
+	}
+	if slices.Contains(r.scenario.Faults, "copies") {
+		start(originals{}, 1)
+	}
 	start(&registers{}, 2+r.rand.IntN(3))
 	start(newJobs(&r.healthy), 1+r.rand.IntN(3))
 	start(sessions{}, 1+r.rand.IntN(2))
-	start(leases{&r.nemesis.skewed}, 1)
+	start(leases{&r.nemesis.clocks}, 1)
+	start(times{&r.nemesis.clocks}, 1)
 	if len(r.scenario.Hosts) > 0 {
 		b := newBacklog()
 		if !r.scenario.ColdStart {
@@ -155,10 +174,7 @@ func (r *run) startClients() (stop func()) {
 		}
 		start(b, 1)
 	}
-	return func() {
-		cancel()
-		working.Wait()
-	}
+	return stop
 }
 
 // recovered returns nil if the cluster is whole and accepts a write. It restarts members that an

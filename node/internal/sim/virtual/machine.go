@@ -67,12 +67,25 @@ func (m *Machine) Files() (files vfs.FS) {
 }
 
 // ReplaceDisk kills the process, if one runs, and gives the machine an empty disk.
-func (m *Machine) ReplaceDisk() {
+func (m *Machine) ReplaceDisk() { m.RestoreDisk(Image{memfs.New()}) }
+
+// An Image is a copy of a disk, as a snapshot of a volume is.
+type Image struct{ disk *memfs.Disk }
+
+// CopyDisk returns what the next process would find if the current one were killed now.
+func (m *Machine) CopyDisk() (image Image) {
+	m.change(func() { image.disk = m.disk.Crash() })
+	image.disk.Unfill()
+	return image
+}
+
+// RestoreDisk kills the process, if one runs, and gives the machine a disk with the contents of an image.
+func (m *Machine) RestoreDisk(image Image) {
 	m.change(func() {
 		if m.process != nil {
 			m.process.end(false)
 		}
-		m.disk = memfs.New()
+		m.disk = image.disk.Crash()
 	})
 }
 
@@ -215,10 +228,10 @@ func (m *Machine) delay(op memfs.Op, name string) time.Duration {
 
 // instant reports whether an access must take no time. A goroutine that waits for a sync.Mutex
 // stops virtual time, and raft-wal holds one while it starts a new segment, as does a node while it
-// records a new level or a brief command reads cold data. The file applying is memory on a real machine.
+// records a new level or a brief command reads cold data. The files applying and timeline are memory on a real machine.
 func instant(op memfs.Op, name string) bool {
 	switch path.Base(name) {
-	case "trivet.wal", "trivet.level", "applying":
+	case "trivet.wal", "trivet.level", "applying", "timeline":
 		return true
 	}
 	if path.Ext(name) == ".seg" && (op == memfs.Read || op == memfs.Rename) {
