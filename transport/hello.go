@@ -132,7 +132,7 @@ func (m *Mux) greet(conn net.Conn, h hello) (net.Conn, error) {
 		if err != nil {
 			return nil, err
 		}
-		s := session{tls.Client(conn, m.opts.TLS.ClientConfig(host))}
+		s := newSession(tls.Client, conn, m.opts.TLS.ClientConfig(host))
 		if err := s.Handshake(); err != nil {
 			return nil, err
 		}

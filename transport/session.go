@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"crypto/ed25519"
 	"crypto/rand"
 	"crypto/tls"
@@ -11,7 +12,29 @@ import (
 )
 
 // A session is a TLS connection between nodes.
-type session struct{ *tls.Conn }
+type session struct {
+	*tls.Conn
+	records *corkedConn
+}
+
+// newSession begins TLS as side, which is tls.Client or tls.Server.
+func newSession(side func(net.Conn, *tls.Config) *tls.Conn, conn net.Conn, config *tls.Config) session {
+	records := &corkedConn{Conn: conn}
+	return session{side(records, config), records}
+}
+
+// maxRecord is the most that a TLS record holds.
+const maxRecord = 16 << 10
+
+// Write sends a long message with fewer system calls than TLS, which makes one for each record.
+func (s session) Write(b []byte) (int, error) {
+	if len(b) <= maxRecord {
+		return s.Conn.Write(b)
+	}
+	s.records.cork()
+	n, err := s.Conn.Write(b)
+	return n, cmp.Or(err, s.records.uncork())
+}
 
 // Close closes the connection at once. TLS would first try to send an alert, for up to five
 // seconds, to a peer that may be dead.
@@ -20,7 +43,7 @@ func (s session) Close() error { return s.NetConn().Close() }
 // anonymousClient begins TLS without checking the server's certificate. The proof of the secret,
 // which is valid for this session only, authenticates both ends instead.
 func anonymousClient(conn net.Conn) session {
-	return session{tls.Client(conn, &tls.Config{MinVersion: tls.VersionTLS13, InsecureSkipVerify: true, DynamicRecordSizingDisabled: true})}
+	return newSession(tls.Client, conn, &tls.Config{MinVersion: tls.VersionTLS13, InsecureSkipVerify: true, DynamicRecordSizingDisabled: true})
 }
 
 // newAnonymousServer returns the configuration for the other end. Its key is random: one that came

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"strings"
 	"testing"
 )
 
@@ -23,7 +24,7 @@ func TestSecretEncrypts(t *testing.T) {
 			s.Serve(echo)
 			p := relay(t, s.Addr().String(), straight)
 			c := listen(t, TCP{}, "127.0.0.1:0", Options{Secrets: secrets})
-			called, streamed := "a job in a call", "a job in the log"
+			called, streamed := "a job in a call", strings.Repeat("a job in the log", corkSize/7)
 			if reply, err := c.Link(p.addr).Call(guarded(t), []byte(called)); err != nil || string(reply) != called {
 				t.Fatalf("call: %q, %v", reply, err)
 			}
@@ -36,13 +37,15 @@ func TestSecretEncrypts(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer in.Close()
-			out.Write([]byte(streamed))
-			out.Close()
+			go func() {
+				out.Write([]byte(streamed))
+				out.Close()
+			}()
 			if got, _ := io.ReadAll(in); string(got) != streamed {
-				t.Fatalf("the stream brought %q", got)
+				t.Fatalf("the stream brought %.100q", got)
 			}
-			if clear := secrets == nil; p.saw(called) != clear || p.saw(streamed) != clear {
-				t.Errorf("in clear text: the call %v, the stream %v", p.saw(called), p.saw(streamed))
+			if clear := secrets == nil; p.saw(called) != clear || p.saw(streamed[:100]) != clear {
+				t.Errorf("in clear text: the call %v, the stream %v", p.saw(called), p.saw(streamed[:100]))
 			}
 		})
 	}

@@ -58,7 +58,7 @@ func (m *Mux) welcome(raw net.Conn) (net.Conn, byte, error) {
 }
 
 func (a *arrival) encrypt(config *tls.Config) error {
-	s := session{tls.Server(a.conn, config)}
+	s := newSession(tls.Server, a.conn, config)
 	a.conn = s
 	return s.Handshake()
 }
