@@ -18,7 +18,7 @@ func TestPromoteWaitsForThePrimaryToBeGone(t *testing.T) {
 			ours, theirs := start(t, reference.Setup{}, emptyTrivet), start(t, reference.Setup{}, kind)
 			both := []*side{ours, theirs}
 			theirs.must(t, words("ACL SETUSER link on >word ~* +@all")...)
-			trivet(t, ours.server, "import", "--follow", "redis://link:word@"+theirs.addr).want(t, 0)
+			trivet(t, ours.server, "import", "--follow", "--skip-users", "redis://link:word@"+theirs.addr).want(t, 0)
 			refused(t, both, "Use trivet cutover", "promote")
 			trivet(t, ours.server, "promote", "--force", "--dry-run").want(t, 0, "does not fence it")
 

@@ -92,8 +92,9 @@ func (w *cutWrites) String() string {
 	return fmt.Sprintf("%s closed with a write unanswered (%s)", count(len(w.commands), "connection"), strings.Join(parts, ", "))
 }
 
-// disconnect closes the connections of all clients.
+// disconnect closes the connections of all clients. That includes this command's other ones, which it may learn too late.
 func (w *cutWrites) disconnect(ctx context.Context, s *Side) error {
+	defer s.reconnect()
 	return w.close(ctx, s, func(connection) bool { return true }, func(pipe redis.Pipeliner) {
 		pipe.Do(ctx, "CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes")
 		pipe.Do(ctx, "CLIENT", "KILL", "TYPE", "pubsub")

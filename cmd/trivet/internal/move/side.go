@@ -111,6 +111,12 @@ func (s *Side) peer(ctx context.Context, addr string) (*Side, error) {
 // open returns a client of a database. It speaks RESP2, whose replies are alike on all servers.
 func (s *Side) open(db int) *redis.Client { return redis.NewClient(s.options(db)) }
 
+// reconnect gives up the connections that are open.
+func (s *Side) reconnect() {
+	s.client.Close()
+	s.client = s.open(0)
+}
+
 // clientName tells these connections from those of applications.
 const clientName = "trivet-cli"
 
