@@ -140,7 +140,7 @@ func (s segments) serveOffer(o offer) (answer, error) {
 	case o.To != s.g.id:
 		return answer{}, fmt.Errorf("this is %s, not %s", s.g.id, o.To)
 	case o.Term < s.g.Term():
-		return answer{}, errDeposed
+		return answer{}, nil // the leader learns the later term only from Raft's refusal of the snapshot itself
 	}
 	dir := s.g.cfg.Dir
 	if err := s.g.forks.checkSnapshot(o.Term, o.LastIndex, o.LastTerm, o.Timeline); err != nil {
