@@ -43,6 +43,12 @@ func TestCutoverOutlastsRestartsOfRedis(t *testing.T) {
 	}
 	data := ours.data()
 	trivet(t, ours.server, "cutover", theirs.url(), "--back", "--timeout", "1m").want(t, 0)
+	if !slices.Equal(theirs.data(), data) {
+		t.Fatalf("before its restart Redis has %q, want %q", theirs.data(), data)
+	}
+	reference.Until(t, "Redis has written the full sync to its append-only file", func(context.Context) bool {
+		return theirs.info("aof_rewrite_scheduled") == "0" && theirs.info("aof_rewrite_in_progress") == "0"
+	})
 	process.Restart()
 	wantRoles(t, "after the way back", theirs, ours)
 	if !slices.Equal(theirs.data(), data) {
