@@ -151,7 +151,7 @@ func (e *external) status() (link *server.LinkStatus, feed server.FeedStatus) {
 	sum := e.replica.Summary()
 	feed = e.feeder.Status(sum.Feed)
 	if sum.Settings != nil && sum.Settings.Int(fsm.Archived, 0) > 0 {
-		feed.ArchiveAge = new(e.archiveAge(sum.Settings.Int(fsm.Archived, 0)))
+		feed.ArchiveAge = new(max(e.replica.Now()/1000-sum.Settings.Int(fsm.Archived, 0), 0))
 		feed.ArchiveGap = sum.Settings.Int(fsm.ArchiveGap, 0)
 	}
 	if l := sum.Link; e.standby.pending() && e.replica.Current() {
@@ -170,16 +170,6 @@ func (e *external) status() (link *server.LinkStatus, feed server.FeedStatus) {
 		}
 	}
 	return link, feed
-}
-
-// archiveAge returns how many seconds ago a moment was. One that is far in the future dates from before the time was set back.
-func (e *external) archiveAge(moment int64) int64 {
-	const far = 60
-	age := e.replica.Now()/1000 - moment
-	if age < -far {
-		return int64(e.replica.TimeStatus().Since.Seconds())
-	}
-	return max(age, 0)
 }
 
 var (
