@@ -1,10 +1,12 @@
 package node
 
 import (
-	"crypto/rand"
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
+
+	"github.com/trivetdb/trivet/test/random"
 )
 
 // TestNamesNeedLogin scrapes as nobody, as a restricted user and as an administrator.
@@ -13,7 +15,9 @@ func TestNamesNeedLogin(t *testing.T) {
 	for _, means := range []string{"flag", "file", "ACL"} {
 		t.Run(means, func(t *testing.T) {
 			simulate(t, func(t *testing.T) {
-				ours, theirs, user := rand.Text(), rand.Text(), rand.Text()
+				r := random.New(t)
+				marker := func() string { return fmt.Sprintf("name%016x", r.Uint64()) }
+				ours, theirs, user := marker(), marker(), marker()
 				m := startCluster(t, 1, func(conf *Config) {
 					conf.QueueMetrics = []string{"list:" + ours, "list:" + theirs}
 					switch means {

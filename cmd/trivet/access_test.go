@@ -2,7 +2,7 @@ package main
 
 import (
 	"context"
-	"crypto/rand"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/test/cluster"
+	"github.com/trivetdb/trivet/test/random"
 )
 
 func send(t *testing.T, n *cluster.Node, commands ...[]any) {
@@ -60,7 +61,7 @@ func TestUsersComeOnlyIfAsked(t *testing.T) {
 // TestSupportHasNoNames puts a marker wherever a name can go.
 func TestSupportHasNoNames(t *testing.T) {
 	t.Parallel()
-	marker := strings.ToLower(rand.Text())
+	marker := fmt.Sprintf("name%016x", random.New(t).Uint64())
 	c := cluster.Steady(t, 1, "--queue-metrics", marker, "--queue-limits", "flag"+marker+"=1")
 	n := c.Settled()
 	mustCall(t, "limit", "bull:"+marker, "--jobs", "1", "--addr", n.Redis)

@@ -131,6 +131,8 @@ func TestDocumentedReplies(t *testing.T) {
 
 // foreignPhrases are in the messages of Redis or of a library, so they may be searched for even though trivet writes them too.
 var foreignPhrases = []string{
+	// The operating system
+	"connection reset",
 	// Redis
 	"Authentication required", "ERR DUMP payload version", "ERR Error compiling", "ERR no such key", "ERR syntax error", "ERR unknown",
 	"ERR unknown command", "EXECABORT Transaction discarded because of", "Error in ACL SETUSER modifier", "No such master", "REPLCONF option", "Syntax error",

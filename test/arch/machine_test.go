@@ -35,7 +35,8 @@ var machineArrows = []arrow{
 	{in("errs"), []string{"resp"}},
 	{in("notify"), in("level")},
 	{in("keyspace"), slices.Concat(values, in("level"))},
-	{in("settings", "replication"), slices.Concat(values, in("keyspace", "level", "notify"))},
+	{in("settings"), slices.Concat(values, in("keyspace", "level", "notify"))},
+	{in("replication"), slices.Concat(values, []string{"fsm/acl"}, in("keyspace", "level", "notify"))},
 	{in("limits", "script/cache"), slices.Concat(values, []string{"fsm/lua", "fsm/spec"}, in("errs", "keyspace", "level", "settings"))},
 	{in("quota"), slices.Concat(values, []string{"fsm/spec"}, in("keyspace", "limits", "settings"))},
 	{in("exec"), slices.Concat(core, []string{"fsm/acl", "fsm/lua"}, in("quota", "script/cache"))},
@@ -51,7 +52,7 @@ var machineArrows = []arrow{
 	{in("commands/simpledb"), slices.Concat(shared, in("commands/hash", "commands/keys", "commands/list", "commands/set", "commands/str"))},
 	{in("script"), slices.Concat(shared, []string{"fsm/acl", "fsm/lua"}, in("script/cache"))},
 	{in("fsmtest"), []string{"fsm", "fsm/...", "resp", "test/random", "test/transcript"}}, // for tests alone
-	{in("link"), slices.Concat(shared, in("commands/keys", "jobs", "script/cache"))},
+	{in("link"), slices.Concat(shared, []string{"fsm/acl"}, in("commands/keys", "jobs", "script/cache"))},
 }
 
 // testsMayImport reports whether the tests of a part of the state machine may import a package that the part must not.

@@ -8,8 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/redis/go-redis/v9"
-
 	"github.com/trivetdb/trivet/cmd/trivet/internal/doctor"
 )
 
@@ -109,10 +107,16 @@ func maskFindings(findings []doctor.Finding) {
 	}
 }
 
+// A reply is an error that a node has sent.
+type reply interface {
+	error
+	RedisError()
+}
+
 // maskError keeps only the code of a reply, since NOPERM names the user.
 func maskError(err error) error {
-	if reply, ok := errors.AsType[redis.Error](err); ok {
-		code, _, _ := strings.Cut(reply.Error(), " ")
+	if r, ok := errors.AsType[reply](err); ok {
+		code, _, _ := strings.Cut(r.Error(), " ")
 		return fmt.Errorf("%s %s", code, withheld)
 	}
 	return err
