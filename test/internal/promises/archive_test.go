@@ -32,7 +32,7 @@ func archived(t *testing.T, program string, n *cluster.Node) (dir string, finish
 		now := time.Now().Unix()
 		waiter.Until("the archive reaches "+strconv.FormatInt(now, 10), cluster.Patience, func(ctx context.Context) bool {
 			s, err := n.Status(ctx)
-			if err != nil || s.Node.Feed == nil || s.Node.Feed.ArchiveAge == nil {
+			if err != nil || s.Node.Feed.ArchiveAge == nil {
 				return false
 			}
 			return time.Now().Unix()-*s.Node.Feed.ArchiveAge > now+1
