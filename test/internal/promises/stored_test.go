@@ -109,10 +109,17 @@ func reopen(t *testing.T, old, this, form, dialect string) {
 	}
 	var archive string
 	finishArchive := func() {}
-	if form == "archive" { // its base is empty, so the samples are in its changes
+	unwritten := stored
+	if form == "archive" { // the data are in its changes
+		for _, s := range stored {
+			if s.needsBase() {
+				ask(t, n, s.dialect, s.writes)
+			}
+		}
+		unwritten = slices.DeleteFunc(slices.Clone(stored), sample.needsBase)
 		archive, finishArchive = archived(t, old, n)
 	}
-	for _, s := range stored {
+	for _, s := range unwritten {
 		ask(t, n, s.dialect, s.writes)
 	}
 	saved := form == "snapshot" || form == "segments"

@@ -19,6 +19,11 @@ type sample struct {
 	writes, reads []resp.Value
 }
 
+// needsBase reports whether a sample has what the replication stream may leave out: a cached script, or a setting.
+func (s sample) needsBase() bool {
+	return slices.ContainsFunc(s.writes, func(w resp.Value) bool { return w.Elems[0].Str == "SCRIPT" || w.Elems[0].Str == "CONFIG" })
+}
+
 // sampledLevel is the newest level whose values are among the samples.
 const sampledLevel = fsm.LevelGuards
 
