@@ -64,13 +64,16 @@ func (c *Conn) Ask(words ...string) (string, error) {
 	return status, err
 }
 
+// ErrHungUp is returned if the connection ends instead of a reply.
+var ErrHungUp = errors.New("the primary has closed the connection; check whether it needs TLS")
+
 // line returns the next line that is not empty. Those mean that the primary is at work.
 func (c *Conn) line() (string, error) {
 	for {
 		b, err := c.ReadSlice('\n')
 		switch text := strings.TrimRight(string(b), "\r\n"); {
 		case errors.Is(err, io.EOF):
-			return "", errors.New("the primary has closed the connection; check whether it needs TLS")
+			return "", ErrHungUp
 		case err != nil:
 			return "", err
 		case strings.HasPrefix(text, "-"):

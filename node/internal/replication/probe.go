@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"net"
 	"slices"
 	"strings"
 	"time"
@@ -22,16 +24,34 @@ var probeLimits = func() resp.Limits {
 
 // Probe reaches a server as a link would, and changes nothing on either side. It returns fields in the form of
 // INFO: the server's own, as far as the link's user may see them, and replication_refused if it would not serve
-// this cluster. A link without an address stands for the cluster's own.
+// this cluster. A link without an address stands for the cluster's own, and gives no_answer if its primary is silent.
 func (f *Follower) Probe(ctx context.Context, l fsm.Link) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, 2*greetTime)
-	defer cancel()
-	if l.Addr == "" {
-		l = f.cfg.Replica.Link()
+	if l.Addr != "" {
+		return f.probe(ctx, l)
 	}
-	if l.Addr == "" {
+	own := f.cfg.Replica.Link()
+	if own.Addr == "" {
 		return "", errors.New("the cluster follows no primary")
 	}
+	fields, err := f.probe(ctx, own)
+	if isSilence(err) {
+		return "no_answer:1\r\n", nil
+	}
+	return fields, err
+}
+
+// isSilence reports whether an error says that no server has answered. A proxy without servers hangs up.
+func isSilence(err error) bool {
+	var op *net.OpError
+	if errors.As(err, &op) && op.Op != "remote error" { // which is an alert of TLS
+		return true
+	}
+	return errors.Is(err, psync.ErrHungUp) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, context.DeadlineExceeded)
+}
+
+func (f *Follower) probe(ctx context.Context, l fsm.Link) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, 2*greetTime)
+	defer cancel()
 	credentials, err := f.cfg.Credentials(l)
 	if err != nil {
 		return "", err

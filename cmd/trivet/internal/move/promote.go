@@ -4,13 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/trivetdb/trivet/cmd/trivet/internal/change"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/display"
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/server"
 )
 
 var errIncomplete = errors.New("the full sync has not finished, so the data are incomplete: wait for it, or add --force")
@@ -96,18 +95,17 @@ func (s *Side) signOfPrimary(ctx context.Context) (string, error) {
 	began := time.Now()
 	found, err := s.probePrimary(ctx)
 	switch {
-	case errors.Is(err, errCannotProbe) && s.up():
-		return "the link is up", nil
-	case errors.Is(err, errCannotProbe) && !silent(s.detail):
-		return "the link reports: " + s.detail, nil
+	case errors.Is(err, errCannotProbe) && s.state != server.LinkConnecting:
+		return "the link is " + s.state, nil
 	case errors.Is(err, errCannotProbe):
 		return "", nil
-	case err == nil && found.writesFor(s.facts):
-		return "it answers", nil
-	case err == nil:
-		return "", nil
-	case !silent(err.Error()):
+	case err != nil:
 		return "a connection gets: " + err.Error(), nil
+	case found.fields["no_answer"] != "":
+	case found.writesFor(s.facts):
+		return "it answers", nil
+	default:
+		return "", nil
 	}
 	waited := time.Since(began)
 	if err := s.look(ctx); err != nil {
@@ -129,10 +127,4 @@ func (x facts) writesFor(cluster facts) bool {
 		return x.up() && x.fields["link_cluster_id"] != cluster.identity || x.state == "" // which a user without INFO does not learn
 	}
 	return true
-}
-
-// silent reports whether a node's error says that nothing has answered it. A proxy without servers hangs up.
-func silent(report string) bool {
-	return report == "" || slices.ContainsFunc([]string{"dial ", "EOF", "connection reset", "broken pipe", "timeout", "deadline exceeded", "closed network connection"},
-		func(text string) bool { return strings.Contains(report, text) })
 }
