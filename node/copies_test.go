@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net"
@@ -238,5 +239,38 @@ func TestRestartWithoutGossip(t *testing.T) {
 			}
 			c.settled().must("SET", "k", "v")
 		}
+	})
+}
+
+// A node moves, and returns before it has learned that the cluster has recorded the move.
+func TestMoveAndBack(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		c := startCluster(t, 3, nil)
+		leader := c.settled()
+		m := c.others(leader)[0]
+		m.stop()
+		home, before := m.conf.Peer, c.clone(m)
+		m.conf.Peer = m.host + ":2"
+		m.start()
+		until(t, "it has moved", m.membership.Settled)
+		time.Sleep(time.Second)
+		m.stop()
+		book, err := vfs.ReadFile(m.machine.Files(), filepath.Join(m.conf.DataDir, "addresses.json"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		m.machine.ReplaceDisk()
+		err = errors.Join(copyTree(before.machine.Files(), m.machine.Files(), m.conf.DataDir),
+			vfs.WriteFile(m.machine.Files(), filepath.Join(m.conf.DataDir, "addresses.json"), book))
+		if err != nil {
+			t.Fatal(err)
+		}
+		m.conf.Peer = home
+		m.start()
+		until(t, "it is back", func() bool {
+			recorded, _ := leader.group.Member(m.id())
+			return recorded.Addr == home
+		})
 	})
 }

@@ -78,7 +78,7 @@ func (r *reporter) self() peer.Status {
 			Damaged: r.dir.StateDamage() != nil, Dropped: dropped,
 		},
 		Skipped: r.replica.Skipped(), Applying: r.replica.Applying(), Delayed: r.replica.Delayed(),
-		LastIndex: p.LastIndex, LastTerm: p.LastTerm, Contact: p.Contact, Waits: p.Timeout, Watching: p.Watching, Life: r.dir.Life(),
+		LastIndex: p.LastIndex, LastTerm: p.LastTerm, Contact: p.Contact, Waits: p.Timeout, Watching: p.Watching,
 		Sync: r.disk.SyncTime(), Busy: r.dir.Busy(), Short: r.health.ShortOfSpace(), Memory: r.cfg.memory, DiskLimit: r.replica.DiskLimit(),
 	}
 }

@@ -17,7 +17,7 @@ type Introduction struct {
 	// Incarnation tells copies of a data directory apart. It is drawn when a node first runs at Addr.
 	Incarnation string
 	Process     string // drawn at each start
-	Moving      bool   // its cluster has not recorded Addr yet
+	Moving      bool   // it has just come to Addr, or its cluster has not recorded that yet
 }
 
 // maxIntroduction limits the encoded size of an Introduction.

@@ -63,8 +63,8 @@ func testRecover(t *testing.T, kind string) {
 	writeKeys(t, left, "alone", 20)
 
 	back.Start() // with its old disk
-	c.Until("the node of the old cluster is told what to do", time.Minute, func(context.Context) bool {
-		return logged(back, "remove its data directory")
+	c.Until("the node of the old cluster exits, and says what to do", time.Minute, func(context.Context) bool {
+		return !back.Running() && logged(back, "Remove this node's data directory")
 	})
 	writeKeys(t, left, "undisturbed", 20)
 	if s, err := left.Status(t.Context()); err != nil || s.Node.Role != "leader" || len(s.Members) != 1 {

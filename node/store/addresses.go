@@ -13,6 +13,7 @@ const addressesName = "addresses.json"
 type Addresses struct {
 	Self        string            `json:"self"`               // that address
 	Incarnation string            `json:"incarnation"`        // drawn when the node first ran there
+	Moving      bool              `json:"moving,omitempty"`   // it has come from another, and has not had a leader there yet
 	Nodes       map[string]string `json:"nodes"`              // addresses, by Raft ID
 	Copies      map[string]string `json:"copies"`             // Raft IDs, by the incarnations that are copies of them
 	Replaced    string            `json:"replaced,omitempty"` // the node's cluster, if a recovery has replaced it

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/trivetdb/trivet/test/cluster"
 )
@@ -22,6 +21,13 @@ func copyOf(t *testing.T, n *cluster.Node) string {
 		t.Fatalf("%v: %s", err, out)
 	}
 	return dir
+}
+
+func isRefused(n *cluster.Node) func(context.Context) bool {
+	return func(context.Context) bool {
+		log, _ := os.ReadFile(n.Log)
+		return strings.Contains(string(log), "so this data directory is a copy")
+	}
 }
 
 // TestCopiedDirectory starts a follower's old data directory, first beside the current one and then in its place.
@@ -43,21 +49,20 @@ func TestCopiedDirectory(t *testing.T) {
 	}
 	current.Start()
 	push(current, 1, 3)
-	time.Sleep(2 * time.Second) // processes are told apart by the second in which they start
 
 	old := c.Add("--name", current.Name, "--data", beside, "--join", c.Leader().Gossip)
 	old.Start()
-	c.Until("the later process ends", cluster.Patience, func(context.Context) bool { return !old.Running() })
-	if log, _ := os.ReadFile(old.Log); !strings.Contains(string(log), "on a copy of this data directory") || !current.Running() {
-		t.Fatalf("the earlier process runs: %t; the later one says:\n%s", current.Running(), log)
-	}
+	c.Until("the copy is refused", cluster.Patience, isRefused(old))
+	push(current, 4, 6)
+	old.Stop()
 
 	current.Stop()
 	current.Start("--data", instead)
-	push(current, 4, 9)
+	push(current, 7, 9)
 }
 
-// TestCopyOfFrozenNode moves a follower whose machine hangs, and later wakes.
+// TestCopyOfFrozenNode moves a follower whose machine hangs, and later wakes. It has missed what the copy has acknowledged,
+// so it is refused whether or not that still runs.
 func TestCopyOfFrozenNode(t *testing.T) {
 	for _, both := range []bool{true, false} {
 		c := cluster.Start(t, 3, "--on-follower", "forward")
@@ -75,15 +80,18 @@ func TestCopyOfFrozenNode(t *testing.T) {
 		moved := c.Add("--name", frozen.Name, "--data", dir, "--join", leader.Gossip)
 		moved.Start()
 		c.Until("the copy takes writes", cluster.Patience, writes(moved))
+		c.Until("its address is recorded", cluster.Patience, func(context.Context) bool {
+			log, _ := os.ReadFile(leader.Log)
+			return strings.Contains(string(log), "a member has a new address")
+		})
 		if !both {
 			moved.Stop()
 		}
 		frozen.Signal(syscall.SIGCONT)
-		if both {
-			c.Until("the outdated process ends", cluster.Patience, func(context.Context) bool { return !frozen.Running() })
-			c.Until("the copy still takes writes", cluster.Patience, writes(moved))
-		} else {
-			c.Until("the woken node takes writes", cluster.Patience, writes(frozen))
+		c.Until("the outdated process is refused", cluster.Patience, isRefused(frozen))
+		if !both {
+			moved.Start()
 		}
+		c.Until("the copy still takes writes", cluster.Patience, writes(moved))
 	}
 }

@@ -73,9 +73,10 @@ func (b *AddressBook) Open(self string, identify Identify) {
 	b.known.Replaced = stored.Replaced
 	if stored.Self != self {
 		b.log.Info("this node has a new address, so it talks only to the nodes that it finds through --join", "was", stored.Self, "address", self)
+		b.known.Moving = true
 		return
 	}
-	b.known.Incarnation, b.unsaved = stored.Incarnation, false
+	b.known.Incarnation, b.known.Moving, b.unsaved = stored.Incarnation, stored.Moving, false
 	maps.Copy(b.known.Nodes, stored.Nodes)
 	maps.Copy(b.known.Copies, stored.Copies)
 }
@@ -99,7 +100,9 @@ func (b *AddressBook) Attach(group Group, gossip Gossip) {
 func (b *AddressBook) Start(tasks *task.Group) {
 	tasks.Every(period, func(ctx context.Context) {
 		b.followGossip(ctx)
-		b.prune()
+		if b.view.Load().hasLeader() { // or else the log may lack members that this node has to hear from
+			b.settle()
+		}
 		b.save()
 	})
 	tasks.Go(b.watchOwnAddress)
@@ -108,10 +111,10 @@ func (b *AddressBook) Start(tasks *task.Group) {
 // Introduce is transport.Options.Introduce.
 func (b *AddressBook) Introduce() transport.Introduction {
 	b.mu.Lock()
-	i := transport.Introduction{Addr: b.known.Self, Incarnation: b.known.Incarnation, Process: b.process}
+	i := transport.Introduction{Addr: b.known.Self, Incarnation: b.known.Incarnation, Process: b.process, Moving: b.known.Moving}
 	b.mu.Unlock()
 	i.Node, i.Cluster = string(b.dir.RaftID()), b.dir.Identity().Cluster
-	i.Moving = b.view.Load().recorded(i.Node) != i.Addr
+	i.Moving = i.Moving || b.view.Load().recorded(i.Node) != i.Addr
 	return i
 }
 
@@ -141,23 +144,21 @@ func (b *AddressBook) add(id, addr string) {
 	}
 }
 
-// prune forgets the nodes that are neither members nor known to gossip.
-func (b *AddressBook) prune() {
+// settle ends this node's move, and forgets the nodes that are neither members nor known to gossip.
+func (b *AddressBook) settle() {
 	v := b.view.Load()
 	peers, members := v.peers(), v.Members()
 	gone := func(id string) bool {
 		return !slices.ContainsFunc(members, func(m peer.Member) bool { return m.ID == id }) &&
 			!slices.ContainsFunc(peers, func(p gossip.Peer) bool { return p.ID == id })
 	}
-	if !v.hasLeader() { // its log may lack the members that it has to hear from
-		return
-	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	before := len(b.known.Nodes) + len(b.known.Copies)
 	maps.DeleteFunc(b.known.Nodes, func(id, _ string) bool { return gone(id) })
 	maps.DeleteFunc(b.known.Copies, func(_, id string) bool { return gone(id) })
-	b.unsaved = b.unsaved || len(b.known.Nodes)+len(b.known.Copies) < before
+	b.unsaved = b.unsaved || b.known.Moving || len(b.known.Nodes)+len(b.known.Copies) < before
+	b.known.Moving = false
 }
 
 // save writes the book if it has changed. After a failure, as on a full disk, the next call tries again.

@@ -15,7 +15,7 @@ import (
 // Recognize admits a peer from its address in the book, and decides whether one at another address has moved
 // or is a copy. The address in the log always counts. Any other counts only if the node no longer answers at its
 // old one. A process that has once run beside its original stays a copy, since it has missed that one's votes
-// and entries.
+// and entries. One that does not know of its move has another history, which a leader can tell.
 func (b *AddressBook) Recognize(from transport.Introduction) error {
 	if from.Node == "" {
 		return nil
@@ -37,7 +37,7 @@ func (b *AddressBook) Recognize(from transport.Introduction) error {
 		b.markCopy(from, old)
 		return fmt.Errorf("%s has been running at %s meanwhile, so this data directory is a copy: start the node with an empty one, or with a --join that names only other copies", name, old)
 	case !from.Moving && v.hasLeader():
-		return fmt.Errorf("this cluster has %s at %s, so the node at %s belongs to a copy of the cluster", name, old, from.Addr)
+		return fmt.Errorf("%s has gone on at %s, so this data directory is a copy, or is outdated: start the node with an empty one", name, old)
 	}
 	b.log.Info("found a node at a new address", "peer", from.Node, "address", from.Addr, "was", old)
 	b.mu.Lock()

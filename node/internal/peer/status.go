@@ -43,6 +43,5 @@ type Status struct {
 	Waits     time.Duration // its current heartbeat timeout
 	Memory    int64         // bytes that its process may use; 0 if it does not say
 	DiskLimit int64         // see replica.Replica.DiskLimit
-	Life      uint32        // see store.Dir.Life; 0 if it does not say
 	Watching  string        // ID of the leader that it has an open connection to, if any
 }
