@@ -1,7 +1,6 @@
 package transport
 
 import (
-	"bufio"
 	"net"
 	"sync"
 )
@@ -9,43 +8,77 @@ import (
 // corkSize is how many bytes a corked connection collects for one system call.
 const corkSize = 256 << 10
 
-var corkBuffers = sync.Pool{New: func() any { return bufio.NewWriterSize(nil, corkSize) }}
-
-// A corkedConn collects what is written between cork and uncork.
+// A corkedConn lies beneath TLS, and collects the records that are written between cork and flush.
 type corkedConn struct {
 	net.Conn
-	mu   sync.Mutex    // TLS may write an alert from the goroutine that reads
-	held *bufio.Writer // nil unless corked
+	mu     sync.Mutex // TLS may write an alert from the goroutine that reads
+	corked bool
+	held   []byte
 }
 
 func (c *corkedConn) cork() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.held == nil {
-		c.held = corkBuffers.Get().(*bufio.Writer)
-		c.held.Reset(c.Conn)
-	}
+	c.corked = true
 }
 
 // Write implements net.Conn.
 func (c *corkedConn) Write(b []byte) (int, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.held == nil {
+	if !c.corked && len(c.held) == 0 {
 		return c.Conn.Write(b)
 	}
-	return c.held.Write(b)
+	c.held = append(c.held, b...)
+	if c.corked && len(c.held) < corkSize {
+		return len(b), nil
+	}
+	return len(b), c.send()
 }
 
-func (c *corkedConn) uncork() error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.held == nil {
+// send writes what is held. The caller holds mu.
+func (c *corkedConn) send() error {
+	if len(c.held) == 0 {
 		return nil
 	}
-	err := c.held.Flush()
-	c.held.Reset(nil)
-	corkBuffers.Put(c.held)
-	c.held = nil
+	_, err := c.Conn.Write(c.held)
+	c.held = c.held[:0]
 	return err
+}
+
+// flush uncorks the connection, and waits until the kernel has all that was held.
+func (c *corkedConn) flush() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.corked = false
+	return c.send()
+}
+
+// drain sends what is held, and leaves the cork as it is.
+func (c *corkedConn) drain() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.send()
+}
+
+// idle reports, without waiting, whether nothing is held or being sent.
+func (c *corkedConn) idle() bool {
+	if !c.mu.TryLock() {
+		return false
+	}
+	defer c.mu.Unlock()
+	return len(c.held) == 0
+}
+
+// tryFlush uncorks the connection, and sends what the kernel has room for. It returns how many bytes are left.
+func (c *corkedConn) tryFlush(try func([]byte) (int, error)) (left int, err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.corked = false
+	if len(c.held) == 0 {
+		return 0, nil
+	}
+	n, err := try(c.held)
+	c.held = c.held[:copy(c.held, c.held[n:])]
+	return len(c.held), err
 }

@@ -33,7 +33,46 @@ func (s session) Write(b []byte) (int, error) {
 	}
 	s.records.cork()
 	n, err := s.Conn.Write(b)
-	return n, cmp.Or(err, s.records.uncork())
+	return n, cmp.Or(err, s.records.flush())
+}
+
+// tryWriter is TryWriter for a session, and for a message in one piece of less than corkSize. A message cannot be taken back once it is
+// encrypted. So it counts as sent, and a goroutine sends the part that the kernel has no room for.
+func (s session) tryWriter() func([][]byte) (int, error) {
+	raw := TryWriter(s.records.Conn)
+	if raw == nil {
+		return nil
+	}
+	one := make([][]byte, 1)
+	try := func(b []byte) (int, error) {
+		one[0] = b
+		return raw(one)
+	}
+	return func(message [][]byte) (int, error) {
+		if !s.records.idle() {
+			return 0, nil
+		}
+		s.records.cork()
+		n, err := s.Conn.Write(message[0])
+		if err != nil {
+			return 0, err
+		}
+		left, err := s.records.tryFlush(try)
+		if err != nil {
+			return 0, err
+		}
+		if left > 0 {
+			go s.finish()
+		}
+		return n, nil
+	}
+}
+
+// finish sends what a tryWriter has left.
+func (s session) finish() {
+	if s.records.drain() != nil {
+		s.Close()
+	}
 }
 
 // Close closes the connection at once. TLS would first try to send an alert, for up to five

@@ -52,7 +52,11 @@ type wire struct {
 }
 
 func newWire(conn net.Conn, opts *Options) *wire {
-	return &wire{conn: conn, opts: opts, try: TryWriter(conn), wake: make(chan struct{}, 1), done: make(chan struct{})}
+	w := &wire{conn: conn, opts: opts, try: TryWriter(conn), wake: make(chan struct{}, 1), done: make(chan struct{})}
+	if s, ok := conn.(session); ok {
+		w.try = s.tryWriter()
+	}
+	return w
 }
 
 // maxPrompt is the largest body that send writes itself. Longer ones would hold up the caller.
