@@ -19,6 +19,9 @@ var (
 	// numbers matches values such as 12, 1.5M and calls=3,usec=40.
 	numbers = regexp.MustCompile(`^(([a-z0-9_.]+=)?-?[0-9.]+[A-Z%]?(,|$))*$`)
 
+	// number matches a setting such as 12. In a pair such as mail=5, the name is the user's.
+	number = regexp.MustCompile(`^-?[0-9.]*$`)
+
 	settingTexts = strings.Fields(`appendfsync appendonly client-output-buffer-limit maxmemory-policy notify-keyspace-events protected-mode`)
 	statusTexts  = strings.Fields(`addr check classic cluster http id ignored_primary leader_id leader_redis machine peer previous_id primary
 		redis refused role state strangers version`)
@@ -38,7 +41,7 @@ var (
 )
 
 func maskSetting(name, value string) string {
-	if numbers.MatchString(value) || slices.Contains(settingTexts, name) {
+	if number.MatchString(value) || slices.Contains(settingTexts, name) {
 		return value
 	}
 	return withheld
