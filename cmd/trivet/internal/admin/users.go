@@ -12,7 +12,7 @@ import (
 
 // ErrExposes refuses to load protected data into an open cluster.
 var ErrExposes = errors.New("the data come from a cluster with passwords, and this cluster needs none: " +
-	"give it a password first, or add --users to take their users, or --skip-users to leave it open")
+	"give it a password first, since the data do not record --password; to load them anyway, add --users or --skip-users")
 
 // UsersOption returns the words that tell a node which users to take.
 func UsersOption(users acl.Import) []string {

@@ -45,6 +45,9 @@ func (s *Side) users(ctx context.Context) (map[string]user, error) {
 func (p *plan) weighUsers(ctx context.Context, cluster *Side, known map[string]user, source string) {
 	p.Steps = append(p.Steps, fmt.Sprintf("%v: replace the users by those of %s", cluster, source))
 	ours, _ := cluster.users(ctx) // the next step meets the same error
+	if ours[acl.Default] != nil && ours[acl.Default].open() {
+		p.warn("The cluster needs no password, and stays open if the default user of %s had one only from --password. Give the nodes a password.", source)
+	}
 	if len(ours) > 1 || len(ours) == 1 && !ours[acl.Default].open() {
 		p.warn("Passwords that were set with ACL SETUSER become those of %s: newer ones stop working, and revoked ones may work again.", source)
 	}
