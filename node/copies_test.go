@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net"
@@ -165,33 +164,53 @@ func TestCopiesKeepToThemselves(t *testing.T) {
 	})
 }
 
-// Copies that are told to join the running original cause no election there, and are still refused when
-// their originals restart.
+// Copies that still have the original's --join get no place in it, even while their originals are down. With
+// their own --join they then become a cluster of their own.
 func TestCopiesThatJoinTheOriginal(t *testing.T) {
 	inRounds(t, random.Size(3, 40), func(t *testing.T, r *rand.Rand) {
 		c, originals, clones := cloneAll(t)
-		term := c.leaderOf(originals...).group.Term()
 		r.Shuffle(len(clones), func(i, j int) { clones[i], clones[j] = clones[j], clones[i] })
-		for _, m := range clones[:1+r.IntN(3)] {
-			m.conf.Join = originals[0].conf.Join
-			m.start()
-			time.Sleep(time.Duration(r.IntN(3000)) * time.Millisecond)
-		}
-		time.Sleep(5 * time.Second)
-		tryToWrite(t.Context(), clones, "copy")
-		if now := c.leaderOf(originals...).group.Term(); now != term {
-			t.Errorf("the original went from term %d to %d", term, now)
-		}
+		started := clones[:1+r.IntN(3)]
 		for _, m := range originals {
 			m.kill()
+			time.Sleep(time.Duration(r.IntN(8000)) * time.Millisecond)
+			for _, twin := range started {
+				if twin.Node == nil {
+					twin.conf.Join = m.conf.Join
+					twin.start()
+				}
+			}
 			time.Sleep(8 * time.Second)
 			tryToWrite(t.Context(), clones, "copy")
 			m.start()
 			c.mustBeUntouched(originals)
 		}
-		if _, body := clones[0].ready(); !strings.Contains(body, "[-]leader") {
-			t.Errorf("a copy says: %s", body)
+		if why := started[0].Status().Rejection; len(started) == 1 && !strings.Contains(why, "is a copy") {
+			t.Errorf("the copy says: %q", why)
 		}
+		for _, m := range started {
+			m.stop()
+		}
+		time.Sleep(time.Minute) // gossip gives up on them
+		joinEachOther(clones)
+		for _, m := range clones {
+			m.start()
+		}
+		c.leaderOf(clones...).must("SET", "site", "copy")
+		c.mustBeUntouched(originals)
+	})
+}
+
+// A restore drill with one volume needs nothing of the original.
+func TestCopyIsRecovered(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		c, originals, clones := cloneAll(t)
+		m := clones[0]
+		m.conf.Recover = m.conf.Name + ":drill"
+		m.start()
+		c.leaderOf(m).must("SET", "site", "copy")
+		c.mustBeUntouched(originals)
 	})
 }
 
@@ -239,38 +258,5 @@ func TestRestartWithoutGossip(t *testing.T) {
 			}
 			c.settled().must("SET", "k", "v")
 		}
-	})
-}
-
-// A node moves, and returns before it has learned that the cluster has recorded the move.
-func TestMoveAndBack(t *testing.T) {
-	t.Parallel()
-	simulate(t, func(t *testing.T) {
-		c := startCluster(t, 3, nil)
-		leader := c.settled()
-		m := c.others(leader)[0]
-		m.stop()
-		home, before := m.conf.Peer, c.clone(m)
-		m.conf.Peer = m.host + ":2"
-		m.start()
-		until(t, "it has moved", m.membership.Settled)
-		time.Sleep(time.Second)
-		m.stop()
-		book, err := vfs.ReadFile(m.machine.Files(), filepath.Join(m.conf.DataDir, "addresses.json"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		m.machine.ReplaceDisk()
-		err = errors.Join(copyTree(before.machine.Files(), m.machine.Files(), m.conf.DataDir),
-			vfs.WriteFile(m.machine.Files(), filepath.Join(m.conf.DataDir, "addresses.json"), book))
-		if err != nil {
-			t.Fatal(err)
-		}
-		m.conf.Peer = home
-		m.start()
-		until(t, "it is back", func() bool {
-			recorded, _ := leader.group.Member(m.id())
-			return recorded.Addr == home
-		})
 	})
 }

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"slices"
 	"time"
 
 	"github.com/trivetdb/trivet/node/gossip"
@@ -30,11 +31,17 @@ func (n *Node) startGossip(member bool) (*peerauth.Gossip, error) {
 const searchTime = 10 * time.Second
 
 // findMembers returns the members in the data directory, and those that gossip finds, since members may have moved
-// or joined while this node was down. It runs before Raft starts.
+// or joined while this node was down. It runs before Raft starts. If this node has moved it may be a copy, so
+// the stored members have no address.
 func (n *Node) findMembers(cfg consensus.Config) ([]peer.Member, error) {
 	members, err := consensus.StoredMembers(cfg)
 	if err != nil {
 		return nil, err
+	}
+	if slices.ContainsFunc(members, func(m peer.Member) bool { return m.ID == n.links.id && m.Addr != n.links.addr }) {
+		for i := range members {
+			members[i].Addr = ""
+		}
 	}
 	g, err := n.startGossip(true)
 	if err != nil {

@@ -51,9 +51,9 @@ func openLinks(c *Config, dir *store.Dir, secrets *transport.Secrets, log *slog.
 	}
 	l.addr = c.advertised(c.Peer, l.mux.Addr())
 	l.advertised.Store(&l.addr)
-	l.book.Open(l.addr, l.mux.Identify)
 	l.call = peer.NewClient(l.mux)
 	l.peers = peer.NewDirectory(l.id, l.call)
+	l.book.Open(l.addr, l.mux.Identify, l.peers)
 	return l, nil
 }
 
@@ -71,8 +71,8 @@ func (l *links) isSelf(addr string) bool {
 	return ok && self.Addr == addr
 }
 
-// route is transport.Options.Route. Before a recovery the node only asks questions, and must find its
-// cluster wherever that may be.
+// route is transport.Options.Route. Before a recovery the node only asks questions, of the nodes that
+// findMembers returns.
 func (l *links) route(addr, node string) (string, error) {
 	if l.recovering.Load() {
 		return addr, nil

@@ -84,7 +84,9 @@ func TestOtherCluster(t *testing.T) {
 func TestMovedNode(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
-		c := startCluster(t, 3, nil)
+		c := newCluster(t, 3, nil)
+		joinEachOther(c.members)
+		c.start()
 		leader := c.settled()
 		moved := c.others(leader)[0]
 		moved.kill()
@@ -112,11 +114,14 @@ func TestShuffledAddresses(t *testing.T) {
 		t.Run(strconv.Itoa(round), func(t *testing.T) {
 			simulate(t, func(t *testing.T) {
 				r, size := rand.New(rand.NewPCG(random.New(t).Uint64(), uint64(round))), 3+round%2*2
-				c := startCluster(t, size, nil)
-				var gossips []string
+				c := newCluster(t, size, nil)
+				joinEachOther(c.members)
+				c.start()
+				c.raised()
+				c.settled()
 				addrs := []string{"a:2", "b:2"}
 				for _, m := range c.members {
-					gossips, addrs = append(gossips, m.conf.Gossip), append(addrs, m.conf.Peer)
+					addrs = append(addrs, m.conf.Peer)
 				}
 				var stopped []*member
 				for _, i := range r.Perm(size)[round%3/2:] { // sometimes one keeps running
@@ -132,7 +137,7 @@ func TestShuffledAddresses(t *testing.T) {
 				r.Shuffle(len(addrs), func(i, j int) { addrs[i], addrs[j] = addrs[j], addrs[i] })
 				for i, m := range stopped {
 					t.Logf("%s starts at %s", m.host, addrs[i])
-					m.conf.Peer, m.conf.Network, m.conf.Join = addrs[i], c.net.Host(addrs[i][:1]), gossips
+					m.conf.Peer, m.conf.Network = addrs[i], c.net.Host(addrs[i][:1])
 					if m.start(); len(stopped)-1-i <= size/2 {
 						conn := m.client()
 						until(t, "a write", func() bool { return conn.Incr(t.Context(), "n").Err() == nil })

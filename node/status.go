@@ -110,7 +110,7 @@ func (r *reporter) local() server.Status {
 	first, _ := r.dir.Log().FirstIndex()
 	self.Lag, _ = r.health.Lag()
 	s := server.Status{
-		Member: self.Member, Removed: r.membership.Removed(), Cluster: r.dir.Identity().Cluster, Strangers: r.membership.Strangers(),
+		Member: self.Member, Removed: r.membership.Removed(), Cluster: r.dir.Identity().Cluster, Strangers: r.membership.Strangers(), Rejection: r.membership.Rejection(),
 		LeaderID: string(to.ID), LeaderRedis: leader.Redis, LeaderChange: r.group.Leaders().Changes(),
 		CommitIndex: r.group.CommitIndex(), LastIndex: self.LastIndex, LastTerm: self.LastTerm, FirstIndex: first,
 		SnapshotAt: r.group.Progress().SnapshotIndex, LogBytes: r.dir.LogBytes(), Unsaved: r.replica.Unsaved(),

@@ -14,10 +14,7 @@ type Introduction struct {
 	Node    string // its identity
 	Cluster string // "" for none
 	Addr    string // that it advertises
-	// Incarnation tells copies of a data directory apart. It is drawn when a node first runs at Addr.
-	Incarnation string
-	Process     string // drawn at each start
-	Moving      bool   // it has just come to Addr, or its cluster has not recorded that yet
+	Process string // drawn at each start
 }
 
 // maxIntroduction limits the encoded size of an Introduction.

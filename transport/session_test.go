@@ -118,8 +118,8 @@ func TestDialerWithoutOffer(t *testing.T) {
 // Both ends learn who the other is, even if the dialer is refused. Identify tells nothing of the dialer.
 func TestIntroductions(t *testing.T) {
 	onFields(t, func(t *testing.T, server, client Network, addr, local string) {
-		acceptor := Introduction{Node: "a-1", Cluster: "ours", Addr: addr, Incarnation: "first", Process: "third"}
-		dialer := Introduction{Node: "b-2", Moving: true}
+		acceptor := Introduction{Node: "a-1", Cluster: "ours", Addr: addr, Process: "third"}
+		dialer := Introduction{Node: "b-2"}
 		var reached Introduction
 		s := listen(t, server, addr, Options{
 			Secrets: knowing(ourSecret), Introduce: func() Introduction { return acceptor },
@@ -141,4 +141,40 @@ func TestIntroductions(t *testing.T) {
 			t.Errorf("identified %+v: %v", found, err)
 		}
 	})
+}
+
+// A sender never waits for a peer that does not read, and all its frames arrive once that does.
+func TestSessionFull(t *testing.T) {
+	s := listen(t, TCP{}, "127.0.0.1:0", Options{Secrets: knowing(ourSecret)})
+	c := listen(t, TCP{}, "127.0.0.1:0", Options{Secrets: knowing(ourSecret)})
+	out, err := c.DialRaft(guarded(t), s.Addr().String(), "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	in, err := s.Raft().Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	from, to := newWire(out, &c.opts), newWire(in, &s.opts)
+	defer from.close()
+	body := bytes.Repeat([]byte("x"), maxPrompt-1)
+	sent := uint64(0)
+	for len(from.queue) < 10 {
+		sent++
+		if !from.send(&parcel{frame: frame{kind: frameCall, id: sent, body: body}}) {
+			t.Fatal("the wire is closed")
+		}
+	}
+	go from.write()
+	next := uint64(1)
+	to.read(func(f frame) bool {
+		if f.id != next || !bytes.Equal(f.body, body) {
+			return false
+		}
+		next++
+		return next <= sent
+	})
+	if next <= sent {
+		t.Errorf("frame %d of %d is missing or wrong", next, sent)
+	}
 }

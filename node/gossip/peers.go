@@ -66,8 +66,12 @@ func (p *peers) NotifyConflict(n, other *memberlist.Node) {
 	if n.Name == p.self {
 		return
 	}
+	var was, is Meta
 	p.mu.Lock()
-	p.moved[other.Address()] = time.Now()
+	// One with another peer address may be a copy. It is found only if it is at a join address.
+	if json.Unmarshal(n.Meta, &was) == nil && json.Unmarshal(other.Meta, &is) == nil && was.Peer == is.Peer {
+		p.moved[other.Address()] = time.Now()
+	}
 	p.mu.Unlock()
 	task.Signal(p.kick)
 }

@@ -11,12 +11,9 @@ const addressesName = "addresses.json"
 
 // Addresses is what a node has found out about other nodes while it ran at one address.
 type Addresses struct {
-	Self        string            `json:"self"`               // that address
-	Incarnation string            `json:"incarnation"`        // drawn when the node first ran there
-	Moving      bool              `json:"moving,omitempty"`   // it has come from another, and has not had a leader there yet
-	Nodes       map[string]string `json:"nodes"`              // addresses, by Raft ID
-	Copies      map[string]string `json:"copies"`             // Raft IDs, by the incarnations that are copies of them
-	Replaced    string            `json:"replaced,omitempty"` // the node's cluster, if a recovery has replaced it
+	Self     string            `json:"self"`               // that address
+	Nodes    map[string]string `json:"nodes"`              // addresses, by Raft ID
+	Replaced string            `json:"replaced,omitempty"` // the node's cluster, if a recovery has replaced it
 }
 
 // Addresses returns what SetAddresses recorded last, or nil.

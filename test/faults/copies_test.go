@@ -61,37 +61,26 @@ func TestCopiedDirectory(t *testing.T) {
 	push(current, 7, 9)
 }
 
-// TestCopyOfFrozenNode moves a follower whose machine hangs, and later wakes. It has missed what the copy has acknowledged,
-// so it is refused whether or not that still runs.
+// TestCopyOfFrozenNode copies a follower whose machine hangs. The copy gets its place only once a member's --join names it.
 func TestCopyOfFrozenNode(t *testing.T) {
-	for _, both := range []bool{true, false} {
-		c := cluster.Start(t, 3, "--on-follower", "forward")
-		leader := c.Settled()
-		frozen := c.Others(leader)[0]
-		frozen.Suspend()
-		dir := copyOf(t, frozen)
-		writes := func(n *cluster.Node) func(context.Context) bool {
-			return func(ctx context.Context) bool {
-				client := n.Client()
-				defer client.Close()
-				return client.Incr(ctx, "n").Err() == nil
-			}
-		}
-		moved := c.Add("--name", frozen.Name, "--data", dir, "--join", leader.Gossip)
-		moved.Start()
-		c.Until("the copy takes writes", cluster.Patience, writes(moved))
-		c.Until("its address is recorded", cluster.Patience, func(context.Context) bool {
-			log, _ := os.ReadFile(leader.Log)
-			return strings.Contains(string(log), "a member has a new address")
-		})
-		if !both {
-			moved.Stop()
-		}
-		frozen.Signal(syscall.SIGCONT)
-		c.Until("the outdated process is refused", cluster.Patience, isRefused(frozen))
-		if !both {
-			moved.Start()
-		}
-		c.Until("the copy still takes writes", cluster.Patience, writes(moved))
+	c := cluster.Start(t, 3)
+	leader := c.Settled()
+	frozen, other := c.Others(leader)[0], c.Others(leader)[1]
+	frozen.Suspend()
+	moved := c.Add("--name", frozen.Name, "--data", copyOf(t, frozen), "--join", leader.Gossip)
+	writes := func(ctx context.Context) bool {
+		client := moved.Client()
+		defer client.Close()
+		return client.Incr(ctx, "n").Err() == nil
 	}
+	moved.Start()
+	c.Until("the copy is refused", cluster.Patience, isRefused(moved))
+
+	other.Stop()
+	other.Start("--join", leader.Gossip+","+moved.Gossip)
+	c.Until("the copy takes writes", cluster.Patience, writes)
+
+	frozen.Signal(syscall.SIGCONT)
+	c.Until("the outdated process is refused", cluster.Patience, isRefused(frozen))
+	c.Until("the copy still takes writes", cluster.Patience, writes)
 }

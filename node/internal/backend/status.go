@@ -96,6 +96,7 @@ type Status struct {
 	LeaderChange uint64         `json:"leader_changes"` // leaders seen since the start
 	Link         *LinkStatus    `json:"link,omitempty"` // nil unless the cluster follows a primary
 	Feed         FeedStatus     `json:"feed"`
+	Rejection    string         `json:"rejection,omitempty"` // why the other members refuse its connections
 	Strangers    []string       `json:"strangers,omitempty"` // nodes at its join addresses that are members of another cluster
 
 	IgnoredPrimary string `json:"ignored_primary,omitempty"` // its --standby-of, if the cluster was in use and does not follow that

@@ -23,7 +23,8 @@ import (
 //
 //   - A node dials only addresses that it has found for itself, through gossip or because a peer dialed it.
 //     It forgets them when its own address changes. An address in the log is never enough.
-//   - A node admits a peer only from the address in the book. [AddressBook.Recognize] says when that changes.
+//   - A node admits a peer only from the address in the book. That changes only to an address that the log
+//     records, or that this node's own --join leads to.
 //
 // Its methods may be called concurrently.
 type AddressBook struct {
@@ -34,8 +35,10 @@ type AddressBook struct {
 	view    atomic.Pointer[view] // nil until Attach
 	saving  task.Mutex
 
+	identify Identify // set by Open, like peers
+	peers    *peer.Directory
+
 	mu       sync.Mutex // guards what follows
-	identify Identify   // nil until Open
 	known    store.Addresses
 	unsaved  bool
 	inherit  bool // the directory is from a version without an address book
@@ -57,36 +60,38 @@ func NewAddressBook(dir *store.Dir, log *slog.Logger, fail func(error)) *Address
 }
 
 // Open loads the addresses, unless they were found at another address than self.
-func (b *AddressBook) Open(self string, identify Identify) {
+func (b *AddressBook) Open(self string, identify Identify, peers *peer.Directory) {
 	stored, err := b.dir.Addresses()
 	if err != nil {
 		b.log.Warn("cannot read the addresses of the other nodes; finding them through --join", "err", err)
 	}
+	b.identify, b.peers = identify, peers
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.identify, b.inherit = identify, stored == nil && err == nil
-	b.known = store.Addresses{Self: self, Incarnation: rand.Text(), Nodes: map[string]string{}, Copies: map[string]string{}}
-	b.unsaved = true
+	b.inherit = stored == nil && err == nil
+	b.known, b.unsaved = store.Addresses{Self: self, Nodes: map[string]string{}}, true
 	if stored == nil {
 		return
 	}
 	b.known.Replaced = stored.Replaced
-	if stored.Self != self {
-		b.log.Info("this node has a new address, so it talks only to the nodes that it finds through --join", "was", stored.Self, "address", self)
-		b.known.Moving = true
-		return
+	if stored.Self == self {
+		maps.Copy(b.known.Nodes, stored.Nodes)
+		b.unsaved = false
 	}
-	b.known.Incarnation, b.known.Moving, b.unsaved = stored.Incarnation, stored.Moving, false
-	maps.Copy(b.known.Nodes, stored.Nodes)
-	maps.Copy(b.known.Copies, stored.Copies)
 }
 
-// Attach gives the book its sources. A node without a book that has not moved takes the addresses in its log.
+// Attach gives the book its sources. Until the log has a node at its present address, each start forgets what it has
+// found, which a wrong --join may have led to. A node without a book that has not moved takes the addresses in its log.
 func (b *AddressBook) Attach(group Group, gossip Gossip) {
-	self, _ := group.Self()
+	self, listed := group.Self()
 	members := group.Members()
 	b.mu.Lock()
-	if b.inherit && self.Addr == b.known.Self {
+	switch {
+	case listed && self.Addr != b.known.Self:
+		b.log.Info("this node has a new address, so it talks only to the nodes that it finds through --join", "was", self.Addr, "address", b.known.Self)
+		clear(b.known.Nodes)
+		b.unsaved = true
+	case listed && b.inherit:
 		for _, m := range members {
 			b.known.Nodes[m.ID] = m.Addr
 		}
@@ -99,10 +104,10 @@ func (b *AddressBook) Attach(group Group, gossip Gossip) {
 // Start keeps the book up to date. Call it after Attach.
 func (b *AddressBook) Start(tasks *task.Group) {
 	tasks.Every(period, func(ctx context.Context) {
-		b.followGossip(ctx)
-		if b.view.Load().hasLeader() { // or else the log may lack members that this node has to hear from
-			b.settle()
+		for _, p := range b.view.Load().Peers() {
+			b.follow(ctx, p)
 		}
+		b.prune()
 		b.save()
 	})
 	tasks.Go(b.watchOwnAddress)
@@ -110,11 +115,10 @@ func (b *AddressBook) Start(tasks *task.Group) {
 
 // Introduce is transport.Options.Introduce.
 func (b *AddressBook) Introduce() transport.Introduction {
+	i := transport.Introduction{Node: string(b.dir.RaftID()), Cluster: b.dir.Identity().Cluster, Process: b.process}
 	b.mu.Lock()
-	i := transport.Introduction{Addr: b.known.Self, Incarnation: b.known.Incarnation, Process: b.process, Moving: b.known.Moving}
-	b.mu.Unlock()
-	i.Node, i.Cluster = string(b.dir.RaftID()), b.dir.Identity().Cluster
-	i.Moving = i.Moving || b.view.Load().recorded(i.Node) != i.Addr
+	defer b.mu.Unlock()
+	i.Addr = b.known.Self
 	return i
 }
 
@@ -144,21 +148,23 @@ func (b *AddressBook) add(id, addr string) {
 	}
 }
 
-// settle ends this node's move, and forgets the nodes that are neither members nor known to gossip.
-func (b *AddressBook) settle() {
+// prune forgets the nodes that are neither members nor known to gossip.
+func (b *AddressBook) prune() {
 	v := b.view.Load()
-	peers, members := v.peers(), v.Members()
-	gone := func(id string) bool {
-		return !slices.ContainsFunc(members, func(m peer.Member) bool { return m.ID == id }) &&
-			!slices.ContainsFunc(peers, func(p gossip.Peer) bool { return p.ID == id })
+	if leader, _ := v.Leaders().Current(); leader == (lead.Leader{}) { // its log may lack members that it has to hear from
+		return
 	}
+	peers := v.Peers()
+	members := v.Members()
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	before := len(b.known.Nodes) + len(b.known.Copies)
-	maps.DeleteFunc(b.known.Nodes, func(id, _ string) bool { return gone(id) })
-	maps.DeleteFunc(b.known.Copies, func(_, id string) bool { return gone(id) })
-	b.unsaved = b.unsaved || b.known.Moving || len(b.known.Nodes)+len(b.known.Copies) < before
-	b.known.Moving = false
+	for id := range b.known.Nodes {
+		listed := slices.ContainsFunc(members, func(m peer.Member) bool { return m.ID == id })
+		if !listed && !slices.ContainsFunc(peers, func(p gossip.Peer) bool { return p.ID == id }) {
+			delete(b.known.Nodes, id)
+			b.unsaved = true
+		}
+	}
 }
 
 // save writes the book if it has changed. After a failure, as on a full disk, the next call tries again.
@@ -171,7 +177,7 @@ func (b *AddressBook) save() {
 		return
 	}
 	known := b.known
-	known.Nodes, known.Copies = maps.Clone(known.Nodes), maps.Clone(known.Copies)
+	known.Nodes = maps.Clone(known.Nodes)
 	b.unsaved = false
 	b.mu.Unlock()
 	if err := b.dir.SetAddresses(known); err != nil {
@@ -193,14 +199,6 @@ func (v *view) recorded(id string) string {
 		}
 	}
 	return ""
-}
-
-func (v *view) hasLeader() bool {
-	if v == nil {
-		return false
-	}
-	leader, _ := v.Leaders().Current()
-	return leader != lead.Leader{}
 }
 
 func (v *view) peers() []gossip.Peer {

@@ -6,88 +6,73 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/trivetdb/trivet/node/gossip"
 	"github.com/trivetdb/trivet/node/internal/consensus"
 	"github.com/trivetdb/trivet/node/internal/peer"
 	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/transport"
 )
 
-// Recognize admits a peer from its address in the book, and decides whether one at another address has moved
-// or is a copy. The address in the log always counts. Any other counts only if the node no longer answers at its
-// old one. A process that has once run beside its original stays a copy, since it has missed that one's votes
-// and entries. One that does not know of its move has another history, which a leader can tell.
+// Recognize admits a peer from its address in the book, or from the one in the log.
 func (b *AddressBook) Recognize(from transport.Introduction) error {
 	if from.Node == "" {
 		return nil
 	}
-	b.mu.Lock()
-	if b.identify == nil {
-		b.mu.Unlock()
+	if b.Introduce().Addr == "" {
 		return errors.New("this node is starting")
 	}
-	b.add(from.Node, from.Addr)
-	old, copied := b.known.Nodes[from.Node], b.known.Copies[from.Incarnation] == from.Node
-	b.mu.Unlock()
-	v, name := b.view.Load(), consensus.NewMember(from.Node, "", false).Name
-	switch {
-	case from.Addr == old:
+	v := b.view.Load()
+	if v.recorded(from.Node) == from.Addr {
+		b.set(from.Node, from.Addr)
 		return nil
-	case from.Addr == v.recorded(from.Node):
-	case copied || b.answers(from.Node, old):
-		b.markCopy(from, old)
-		return fmt.Errorf("%s has been running at %s meanwhile, so this data directory is a copy: start the node with an empty one, or with a --join that names only other copies", name, old)
-	case !from.Moving && v.hasLeader():
-		return fmt.Errorf("%s has gone on at %s, so this data directory is a copy, or is outdated: start the node with an empty one", name, old)
 	}
-	b.log.Info("found a node at a new address", "peer", from.Node, "address", from.Addr, "was", old)
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.known.Nodes[from.Node], b.unsaved = from.Addr, true
+	for _, p := range v.peers() {
+		if p.ID == from.Node && p.Peer == from.Addr {
+			b.follow(context.Background(), p)
+		}
+	}
+	if known := b.lookUp(from.Node, from.Addr); known != from.Addr {
+		return fmt.Errorf("%s is at %s, so this data directory is a copy: empty it, or --join only other copies; "+
+			"to move a node, add its new address to the others' --join", consensus.NewMember(from.Node, "", false).Name, known)
+	}
 	return nil
 }
 
-// whoIs asks a node at an address to introduce itself.
-func (b *AddressBook) whoIs(ctx context.Context, id, addr string) (transport.Introduction, error) {
-	ctx, cancel := context.WithTimeout(ctx, peer.StatusTimeout)
-	defer cancel()
-	return b.identify(ctx, addr, id)
-}
-
-// answers reports whether a node runs at an address, and advertises it.
-func (b *AddressBook) answers(id, addr string) bool {
-	there, err := b.whoIs(context.Background(), id, addr)
-	return err == nil && there.Addr == addr
-}
-
-func (b *AddressBook) markCopy(from transport.Introduction, original string) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if from.Incarnation == "" || b.known.Copies[from.Incarnation] != "" {
+// follow takes a node's address from gossip. It replaces a known one only if the node no longer answers there, and
+// the log or this node's own --join has the new one. That a node has the cluster in its --join proves nothing, since
+// a copy has its original's configuration.
+func (b *AddressBook) follow(ctx context.Context, p gossip.Peer) {
+	if !p.Alive {
 		return
 	}
-	b.known.Copies[from.Incarnation], b.unsaved = from.Node, true
-	b.log.Warn("refusing a process that runs on a copy of a member's data directory", "peer", from.Node, "copy", from.Addr, "original", original)
+	old := b.lookUp(p.ID, p.Peer)
+	if old == p.Peer || !p.Target && b.view.Load().recorded(p.ID) != p.Peer {
+		return
+	}
+	if s, err := b.peers.Peek(ctx, peer.Member{ID: p.ID, Addr: old}); err != nil || s.Peer != old {
+		b.set(p.ID, p.Peer)
+	}
 }
 
-// followGossip looks at the nodes that gossip has at other addresses than the book. While there is a leader,
-// those that have moved ask it to record that, so only the addresses in the log are of interest.
-func (b *AddressBook) followGossip(ctx context.Context) {
-	v := b.view.Load()
-	for _, p := range v.peers() {
-		if !p.Alive {
-			continue
-		}
-		b.mu.Lock()
-		b.add(p.ID, p.Peer)
-		old := b.known.Nodes[p.ID]
-		b.mu.Unlock()
-		if p.Peer == old || v.hasLeader() && p.Peer != v.recorded(p.ID) {
-			continue
-		}
-		if there, err := b.whoIs(ctx, p.ID, p.Peer); err == nil && !b.foreign(there) {
-			_ = b.Recognize(there) // a refusal is for a peer that dials
-		}
+// lookUp returns a node's address. If the book has none, that is first.
+func (b *AddressBook) lookUp(id, first string) string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.add(id, first)
+	return b.known.Nodes[id]
+}
+
+func (b *AddressBook) set(id, addr string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	old := b.known.Nodes[id]
+	if old == addr {
+		return
 	}
+	if old != "" {
+		b.log.Info("found a node at a new address", "peer", id, "address", addr, "was", old)
+	}
+	b.known.Nodes[id], b.unsaved = addr, true
 }
 
 // foreign reports whether a peer belongs to another cluster.
@@ -103,7 +88,9 @@ func (b *AddressBook) CheckOwnAddress(ctx context.Context) error {
 	if self.Cluster == "" {
 		return nil
 	}
-	there, err := b.whoIs(ctx, self.Node, self.Addr)
+	ctx, cancel := context.WithTimeout(ctx, peer.StatusTimeout)
+	defer cancel()
+	there, err := b.identify(ctx, self.Addr, self.Node)
 	if err != nil {
 		return nil // not every machine can reach its own address
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/trivetdb/trivet/node/internal/backend"
 	"github.com/trivetdb/trivet/node/internal/consensus"
 	"github.com/trivetdb/trivet/node/internal/peer"
+	"github.com/trivetdb/trivet/transport"
 )
 
 // A JoinRequest asks the leader to add a node, or to record its new address.
@@ -33,6 +34,8 @@ type JoinReply struct {
 func (m *Membership) join(ctx context.Context, known uint64) (found bool) {
 	q := JoinRequest{ID: m.cfg.Self.ID, Peer: m.cfg.Self.Addr, NewestLevel: m.cfg.NewestLevel, Known: known, Cluster: m.cfg.Store.Identity().Cluster}
 	var refusals []string
+	var rejection string
+	defer func() { m.rejection.Store(rejection) }()
 	for _, p := range m.cfg.Gossip.Peers() {
 		if !p.Alive || !p.Member {
 			continue
@@ -41,7 +44,11 @@ func (m *Membership) join(ctx context.Context, known uint64) (found bool) {
 		err := m.joinThrough(ctx, p.Peer, q)
 		if err == nil {
 			m.refusal.Store("")
+			rejection = ""
 			return true
+		}
+		if refused, ok := errors.AsType[*transport.RefusedError](err); ok && p.Cluster == q.Cluster {
+			rejection = p.Name + " refuses it: " + refused.Reason
 		}
 		refusals = append(refusals, err.Error()) // usually the leader's error, whoever was asked
 	}

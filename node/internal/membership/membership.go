@@ -99,11 +99,12 @@ func (s Self) Meta(cluster string, member bool) gossip.Meta {
 
 // A Membership is this node's standing in the cluster. Its methods may be called concurrently.
 type Membership struct {
-	cfg      Config
-	joined   atomic.Bool
-	removed  atomic.Bool
-	refusal  atomic.Value // string: why this node was not admitted; "" once it was
-	removals removals
+	cfg       Config
+	joined    atomic.Bool
+	removed   atomic.Bool
+	refusal   atomic.Value // string: why this node was not admitted; "" once it was
+	rejection atomic.Value // string, see Rejection
+	removals  removals
 	// admitting is held while a node is admitted or the level is raised. Neither may happen between
 	// the other's check and its entry.
 	admitting  task.Mutex
@@ -159,6 +160,15 @@ func (m *Membership) WhyOutside() string {
 	return "the node is in no cluster"
 }
 
+// Rejection says why a member has refused this node's connection, or is "".
+func (m *Membership) Rejection() string {
+	if m.Settled() {
+		return ""
+	}
+	why, _ := m.rejection.Load().(string)
+	return why
+}
+
 // Strangers returns the names of the nodes at this node's join addresses that are members of another cluster.
 func (m *Membership) Strangers() (names []string) {
 	own := m.cfg.Store.Identity().Cluster
@@ -206,6 +216,7 @@ func (m *Membership) maintain(ctx context.Context) {
 		switch {
 		case m.Settled():
 			m.joined.Store(true)
+			m.rejection.Store("")
 			unsettled = 0
 		case m.Removed():
 		case m.cfg.Quarantined != nil && m.cfg.Quarantined() && (!listed || self.Addr == m.cfg.Self.Addr):

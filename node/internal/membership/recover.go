@@ -87,6 +87,9 @@ func (r Recovery) checkNeeded() error {
 	own := peer.Status{LastTerm: term, LastIndex: index}
 	own.ID = string(r.Dir.RaftID())
 	answers := peer.Gather(own.ID, members, func(m peer.Member) (peer.Status, bool) {
+		if m.Addr == "" {
+			return peer.Status{}, false
+		}
 		s, err := r.Peers.Peek(context.Background(), m)
 		return s, err == nil
 	})

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/trivetdb/trivet/cmd/trivet/internal/display"
 	"github.com/trivetdb/trivet/node/server"
 )
 
@@ -56,6 +57,9 @@ func NodeProblems(s server.ClusterStatus) error {
 	}
 	if len(s.Members) == 0 {
 		return fmt.Errorf("%s has not joined a cluster yet; its log says what it is waiting for", s.Node.Name)
+	}
+	if s.Node.Rejection != "" { // so the others only seem to be down
+		return fmt.Errorf("%s cannot take part in its cluster, since %s", s.Node.Name, display.Escape(s.Node.Rejection))
 	}
 	var errs []error
 	if s.Node.LeaderID == "" {
