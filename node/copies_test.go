@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -258,5 +259,28 @@ func TestRestartWithoutGossip(t *testing.T) {
 			}
 			c.settled().must("SET", "k", "v")
 		}
+	})
+}
+
+// Copies that leave tell gossip that their originals have left. New nodes must not take that for the end of the cluster.
+func TestNewNodesAfterCopiesLeft(t *testing.T) {
+	inRounds(t, random.Size(3, 40), func(t *testing.T, _ *rand.Rand) {
+		c, originals, clones := cloneAll(t)
+		for _, m := range clones {
+			m.conf.Join = originals[0].conf.Join
+			m.start()
+		}
+		time.Sleep(3 * time.Second)
+		var stopped sync.WaitGroup
+		for _, m := range clones {
+			stopped.Go(m.stop)
+		}
+		stopped.Wait()
+		for _, m := range clones {
+			m.machine.ReplaceDisk()
+			m.start()
+		}
+		never(t, "a second cluster", 15*time.Second, func() bool { return slices.ContainsFunc(clones, (*member).inConfiguration) })
+		c.mustBeUntouched(originals)
 	})
 }

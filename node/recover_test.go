@@ -1,6 +1,7 @@
 package node
 
 import (
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -132,8 +133,8 @@ func TestRecoverShutsOutOldCluster(t *testing.T) {
 // Without a leader, a recovery is still refused if the nodes that run can elect one, or one has newer data.
 func TestRecoverBesideSurvivor(t *testing.T) {
 	t.Parallel()
-	for size, want := range map[int]string{3: "2 of the 3 voters are running", 5: "has newer data"} {
-		t.Run(want, func(t *testing.T) {
+	for size, want := range map[int]string{3: "2 of the 3 voters are running, which is a quorum. Start this node again to rejoin them. Also, ", 5: "has newer data"} {
+		t.Run(strconv.Itoa(size), func(t *testing.T) {
 			simulate(t, func(t *testing.T) {
 				c := startCluster(t, size, nil)
 				leader := c.settled()

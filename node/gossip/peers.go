@@ -17,11 +17,16 @@ type Peer struct {
 	Meta
 	Alive  bool // answers, as far as is known
 	Target bool // is at one of the join addresses
+	// JustLeft says that it was declared dead moments ago. It may yet refute that, as after a copy of it has left.
+	JustLeft bool
 }
 
 // forgetAfter is how long a node that does not answer is still named. Each
 // lost disk leaves an ID behind that never comes back.
 const forgetAfter = time.Hour
+
+// refuteWithin is how long a node that runs may take to learn that it was declared dead, and to say that it is not.
+const refuteWithin = 10 * time.Second
 
 // followFor is how long a node is sought at an address that it moved to.
 const followFor = 30 * time.Second
@@ -134,6 +139,7 @@ func (p *peers) list() []Peer {
 			continue
 		}
 		q.Target = slices.Contains(p.named, q.addr)
+		q.JustLeft = !q.Alive && time.Since(q.left) < refuteWithin
 		all = append(all, q.Peer)
 	}
 	sort.Slice(all, func(i, j int) bool { return all[i].ID < all[j].ID })

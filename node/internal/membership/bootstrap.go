@@ -28,7 +28,7 @@ func (m *Membership) bootstrap(ctx context.Context) {
 	}
 	fresh := []gossip.Meta{m.meta()}
 	for _, p := range m.cfg.Gossip.Peers() {
-		if p.Member && (p.Alive || expect == 1) { // alone, it could begin while that member restarts
+		if p.Member && (p.Alive || p.JustLeft || expect == 1) { // alone, it could begin while that member restarts
 			return
 		}
 		if p.Alive && p.Expect == expect {

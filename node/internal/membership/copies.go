@@ -32,8 +32,8 @@ func (b *AddressBook) Recognize(from transport.Introduction) error {
 		}
 	}
 	if known := b.lookUp(from.Node, from.Addr); known != from.Addr {
-		return fmt.Errorf("%s is at %s, so this data directory is a copy: empty it, or --join only other copies; "+
-			"to move a node, add its new address to the others' --join", consensus.NewMember(from.Node, "", false).Name, known)
+		return fmt.Errorf("%s is at %s, so this data directory is a copy: give it a --join that names only other copies; "+
+			"or, to move the node, add its new address to the others' --join", consensus.NewMember(from.Node, "", false).Name, known)
 	}
 	return nil
 }
@@ -95,7 +95,7 @@ func (b *AddressBook) CheckOwnAddress(ctx context.Context) error {
 		return nil // not every machine can reach its own address
 	}
 	if there.Process != self.Process {
-		return fmt.Errorf("%s is already running at %s, so this data directory is a copy: give the node its own --advertise and --join, or an empty directory",
+		return fmt.Errorf("%s is already running at %s, so this data directory is a copy: give the node its own --advertise and --join",
 			b.dir.Identity().Name, self.Addr)
 	}
 	b.mu.Lock()

@@ -47,7 +47,7 @@ func (r Recovery) Run() error {
 	case err != nil:
 		return fmt.Errorf("read the tokens of earlier recoveries: %w", err)
 	case used || strings.HasSuffix(old, shortHash(r.Token)):
-		r.Log.Info("this recovery has already run; use a new token to run another", "recover", r.Token)
+		r.Log.Info("this recovery has already run, or was refused; use a new token to run another", "recover", r.Token)
 		return nil
 	}
 	switch fresh, err := r.Dir.Fresh(); {
@@ -100,7 +100,8 @@ func (r Recovery) checkNeeded() error {
 	if err := r.Dir.SetRecovered(r.Token); err != nil {
 		return fmt.Errorf("record the refused recovery: %w", err)
 	}
-	return fmt.Errorf("--recover is refused, because %s. To recover this node anyway, stop the other nodes and use a new token", why)
+	return fmt.Errorf("--recover is refused, because %s. "+
+		"If this node is a copy, give it a --join that names no other node, and a new token. If it is to replace its cluster, stop the other nodes and use a new token", why)
 }
 
 // objection returns why a node must not be recovered and what to do instead, or "".
@@ -118,13 +119,14 @@ func objection(own peer.Status, members []peer.Member, answers []peer.Status) st
 		}
 	}
 	voters, present := peer.CountVoters(members, func(m peer.Member) bool { return running[m.ID] })
-	switch {
-	case voters > 1 && present > voters/2:
-		return fmt.Sprintf("%d of the %d voters are running, which is a quorum. Start this node again to rejoin them", present, voters)
-	case newest.ID != own.ID:
-		return newest.Name + " has newer data. Recover that node instead"
+	var reasons []string
+	if voters > 1 && present > voters/2 {
+		reasons = append(reasons, fmt.Sprintf("%d of the %d voters are running, which is a quorum. Start this node again to rejoin them", present, voters))
 	}
-	return ""
+	if newest.ID != own.ID {
+		reasons = append(reasons, newest.Name+" has newer data, which would be lost. If a node must be recovered, choose that one")
+	}
+	return strings.Join(reasons, ". Also, ")
 }
 
 func shortHash(s string) string {

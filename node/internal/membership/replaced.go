@@ -7,7 +7,8 @@ import (
 )
 
 var errReplaced = errors.New("this node's cluster was replaced when another member started with --recover, and must not go on beside the new one. " +
-	"Remove this node's data directory, and start it again to join the new cluster. To keep this node's data instead, start it with --recover, and empty the other nodes")
+	"This node may have acknowledged writes that the new cluster lacks, so keep a copy of its data directory. " +
+	"Remove this node's data directory, and start it again to join the new cluster. To go on with this node's data instead, start it with --recover, and empty the other nodes")
 
 // Reached is transport.Options.Reached. Only a recovery takes a member to another cluster with its identity. A node
 // that learns of one stops for good, or the old members could form a second cluster.
