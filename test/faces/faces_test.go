@@ -128,7 +128,7 @@ func TestTransferByDefault(t *testing.T) {
 	plain, aware := leader.Client().Conn(), leader.Client().Conn()
 	defer plain.Close()
 	defer aware.Close()
-	if err := aware.ClusterSlots(ctx).Err(); err != nil {
+	if err := aware.ClusterShards(ctx).Err(); err != nil {
 		t.Fatal(err)
 	}
 	writers := map[string]redis.Cmdable{"plain": plain}

@@ -71,7 +71,8 @@ var askTime = command{"EVAL", "local t = redis.call('TIME') return t[1] * 1000 +
 
 func (ts times) work(ctx context.Context, c *client) {
 	var last [2]uint64
-	for c.think(ctx) && c.think(ctx) {
+	for c.think(ctx) {
+		c.think(ctx) // half as often as other workloads
 		if reply, result := c.do(command{"XADD", "times", "MAXLEN", "1", "*", "f", "v"}); result == done {
 			var id [2]uint64
 			if _, err := fmt.Sscanf(reply.Str, "%d-%d", &id[0], &id[1]); err != nil || id[0] < last[0] || id[0] == last[0] && id[1] <= last[1] {
