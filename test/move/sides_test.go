@@ -23,9 +23,10 @@ type server struct {
 	client *redis.Client
 	trivet bool
 	kill   func()
+	log    string // path; of a trivet only
 }
 
-func ofRedis(r *reference.Redis) *server { return &server{r.Addr, r.Client, false, r.Kill} }
+func ofRedis(r *reference.Redis) *server { return &server{r.Addr, r.Client, false, r.Kill, ""} }
 
 func (s *server) url() string { return "redis://" + s.addr }
 
@@ -165,7 +166,7 @@ func fill(t *testing.T, shards ...*server) {
 
 func startTrivet(t *testing.T, setup reference.Setup, flags ...string) *server {
 	n := cluster.Start(t, 1, flags...).Nodes[0]
-	s := &server{n.Redis, n.Client(), true, n.Kill}
+	s := &server{n.Redis, n.Client(), true, n.Kill, n.Log}
 	t.Cleanup(func() { s.client.Close() })
 	if setup.Front != nil {
 		s.addr = setup.Front(n.Redis)

@@ -20,7 +20,7 @@ import (
 func movedIn(t *testing.T) (ours, theirs *side, other *cluster.Node) {
 	c := cluster.Start(t, 3, "--on-follower", "forward")
 	leader := c.Settled()
-	at := &server{leader.Redis, leader.Client(), true, leader.Kill}
+	at := &server{leader.Redis, leader.Client(), true, leader.Kill, leader.Log}
 	t.Cleanup(func() { at.client.Close() })
 	ours, theirs = &side{server: at, all: []*server{at}, shards: []*server{at}}, start(t, reference.Setup{}, primary)
 	trivet(t, at, "import", "--follow", theirs.url()).want(t, 0)

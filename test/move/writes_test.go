@@ -80,6 +80,13 @@ func TestWritesDuringTheSwitchAreKept(t *testing.T) {
 			}, "cutover", theirs.url(), "--reverse", ours.addr).want(t, 0)
 			reference.Until(t, "the cluster has all jobs", func(ctx context.Context) bool { return subset(jobs, ours.client.LRange(ctx, "jobs", 0, -1).Val()) })
 			wantRoles(t, "afterwards", ours, theirs)
+			if !theirs.trivet {
+				return
+			}
+			log, err := os.ReadFile(theirs.log)
+			if before, _, fenced := strings.Cut(string(log), "action=FOLLOW"); !fenced || strings.Contains(before, "replica has left") {
+				t.Errorf("the link did not last until the fence (%v):\n%s", err, log)
+			}
 		})
 	}
 }
@@ -137,7 +144,7 @@ func TestFailedSwitchUndoesTheCutover(t *testing.T) {
 func TestWayBackLeavesNothingBehind(t *testing.T) {
 	t.Parallel()
 	node := cluster.Start(t, 1, "--classic-dialect", "simpledb").Nodes[0]
-	at := &server{node.Redis, node.Client(), true, node.Kill}
+	at := &server{node.Redis, node.Client(), true, node.Kill, node.Log}
 	t.Cleanup(func() { at.client.Close() })
 	ours, theirs := &side{server: at, all: []*server{at}}, start(t, reference.Setup{}, primary)
 	relate(t, ours, theirs, leads)

@@ -57,7 +57,7 @@ func (d drain) run(ctx context.Context) error {
 		done := settled && (!held || d.clientsRetry)
 		switch {
 		case d.switched && (done || settled && late): // giving up would cost the writes that wait at the new side
-			return d.cut.disconnect(ctx, d.side)
+			return d.disconnect(ctx, all)
 		case done:
 			return nil
 		case settled && late:
@@ -79,6 +79,15 @@ func (d drain) run(ctx context.Context) error {
 			step = max(step/2, shortestStep)
 		}
 	}
+}
+
+// disconnect closes the applications' connections. At a trivet, killing all normal clients would also end the link,
+// which the new side needs until its promotion.
+func (d drain) disconnect(ctx context.Context, all []connection) error {
+	if d.side.trivet {
+		return d.cut.disconnectSome(ctx, d.side, all)
+	}
+	return d.cut.disconnect(ctx, d.side)
 }
 
 // leaving returns the connections to close before the pause is lifted: those that would take the next job, and
