@@ -140,7 +140,7 @@ func TestLinkIsRefused(t *testing.T) {
 		want(t, do(t, b, "RAFT FOLLOW "+follow), "OK")
 		await(t, second, b, "INFO replication", why)
 	}
-	want(t, trivet(t, b, "promote"), "never caught up")
+	want(t, trivet(t, b, "promote", "--force"), "never caught up")
 	want(t, do(t, b, "GETDEL own"), "key")
 }
 
