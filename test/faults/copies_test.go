@@ -81,6 +81,11 @@ func TestCopyOfFrozenNode(t *testing.T) {
 	c.Until("the copy takes writes", cluster.Patience, writes)
 
 	frozen.Signal(syscall.SIGCONT)
-	c.Until("the outdated process is refused", cluster.Patience, isRefused(frozen))
-	c.Until("the copy still takes writes", cluster.Patience, writes)
+	for range 100 {
+		c.Until("the copy still takes writes", cluster.Patience, writes)
+	}
+	log, err := os.ReadFile(leader.Log)
+	if moves := strings.Count(string(log), "a member has a new address"); err != nil || moves > 1 {
+		t.Errorf("the member has moved %d times: %v", moves, err)
+	}
 }
