@@ -12,7 +12,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
-	"github.com/trivetdb/trivet/fsm/lua"
+	"github.com/trivetdb/trivet/fsm/internal/lua"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/random"
 )

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/internal/limits"
-	"github.com/trivetdb/trivet/fsm/lua"
+	"github.com/trivetdb/trivet/fsm/internal/lua"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"

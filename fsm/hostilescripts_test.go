@@ -7,7 +7,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
-	"github.com/trivetdb/trivet/fsm/lua"
+	"github.com/trivetdb/trivet/fsm/internal/lua"
 	"github.com/trivetdb/trivet/fsm/spec"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
-	"github.com/trivetdb/trivet/fsm/lua"
+	"github.com/trivetdb/trivet/fsm/internal/lua"
 )
 
 // Limits of an undo window. They keep the memory that its undo log retains, and the time to

@@ -18,9 +18,9 @@ import (
 	"github.com/trivetdb/trivet/node/internal/peer"
 	"github.com/trivetdb/trivet/node/internal/pressure"
 	"github.com/trivetdb/trivet/node/internal/replica"
+	"github.com/trivetdb/trivet/node/internal/store"
 	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/node/server"
-	"github.com/trivetdb/trivet/node/store"
 )
 
 // backups takes backups, restores them (restore.go), and keeps simpledb's named ones (saved.go).

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/internal/store"
 	"github.com/trivetdb/trivet/node/server"
-	"github.com/trivetdb/trivet/node/store"
 )
 
 // TestNodeStops has a node find damage while it runs: it says so, refuses

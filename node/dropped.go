@@ -9,7 +9,7 @@ import (
 	"github.com/trivetdb/trivet/node/backup"
 	"github.com/trivetdb/trivet/node/internal/consensus"
 	"github.com/trivetdb/trivet/node/internal/replica"
-	"github.com/trivetdb/trivet/node/store"
+	"github.com/trivetdb/trivet/node/internal/store"
 )
 
 // openDir opens the data directory. If the cluster has lost entries that this node knows were committed, it first

@@ -14,8 +14,8 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/internal/membership"
-	"github.com/trivetdb/trivet/node/store"
-	"github.com/trivetdb/trivet/node/telemetry"
+	"github.com/trivetdb/trivet/node/internal/store"
+	"github.com/trivetdb/trivet/node/internal/telemetry"
 )
 
 // A Flag is a field of a Config as operators set it: by --NAME, by a variable, or by a line

@@ -11,7 +11,7 @@ import (
 	"github.com/trivetdb/trivet/node/internal/consensus"
 	"github.com/trivetdb/trivet/node/internal/peer"
 	"github.com/trivetdb/trivet/node/internal/task"
-	"github.com/trivetdb/trivet/node/tick"
+	"github.com/trivetdb/trivet/node/internal/tick"
 )
 
 // A Labeler marks which node leads, for whoever routes clients to the nodes. Label may be

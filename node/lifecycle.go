@@ -6,8 +6,8 @@ import (
 	"log/slog"
 	"sync/atomic"
 
+	"github.com/trivetdb/trivet/node/internal/store"
 	"github.com/trivetdb/trivet/node/internal/task"
-	"github.com/trivetdb/trivet/node/store"
 )
 
 // A lifecycle has what runs until the node stops, and why it stops.

@@ -12,7 +12,7 @@ import (
 	"github.com/trivetdb/trivet/node/internal/consensus"
 	"github.com/trivetdb/trivet/node/internal/membership"
 	"github.com/trivetdb/trivet/node/internal/peer"
-	"github.com/trivetdb/trivet/node/store"
+	"github.com/trivetdb/trivet/node/internal/store"
 	"github.com/trivetdb/trivet/transport"
 )
 

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/trivetdb/trivet/node/web"
+	"github.com/trivetdb/trivet/node/internal/web"
 	"github.com/trivetdb/trivet/transport"
 )
 

@@ -8,9 +8,9 @@ import (
 
 	"github.com/trivetdb/trivet/node/internal/clock"
 	"github.com/trivetdb/trivet/node/internal/consensus/lead"
+	"github.com/trivetdb/trivet/node/internal/web"
 	"github.com/trivetdb/trivet/node/queues"
 	"github.com/trivetdb/trivet/node/server"
-	"github.com/trivetdb/trivet/node/web"
 )
 
 // How a snapshot ended.

@@ -13,11 +13,11 @@ import (
 	"github.com/trivetdb/trivet/node/internal/peerauth"
 	"github.com/trivetdb/trivet/node/internal/pressure"
 	"github.com/trivetdb/trivet/node/internal/replica"
+	"github.com/trivetdb/trivet/node/internal/store"
 	"github.com/trivetdb/trivet/node/internal/task"
+	"github.com/trivetdb/trivet/node/internal/telemetry"
 	"github.com/trivetdb/trivet/node/queues"
 	"github.com/trivetdb/trivet/node/server"
-	"github.com/trivetdb/trivet/node/store"
-	"github.com/trivetdb/trivet/node/telemetry"
 )
 
 // A Node is one member of a cluster, or a node that is about to become one. Get it from Open. Its

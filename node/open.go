@@ -17,11 +17,11 @@ import (
 	"github.com/trivetdb/trivet/node/internal/peerauth"
 	"github.com/trivetdb/trivet/node/internal/procs"
 	"github.com/trivetdb/trivet/node/internal/replica"
+	"github.com/trivetdb/trivet/node/internal/stats"
+	"github.com/trivetdb/trivet/node/internal/store"
+	"github.com/trivetdb/trivet/node/internal/telemetry"
 	"github.com/trivetdb/trivet/node/queues"
 	"github.com/trivetdb/trivet/node/server"
-	"github.com/trivetdb/trivet/node/server/stats"
-	"github.com/trivetdb/trivet/node/store"
-	"github.com/trivetdb/trivet/node/telemetry"
 )
 
 // The steps of Open, in their order.

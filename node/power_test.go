@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/node/internal/sim/memfs"
-	"github.com/trivetdb/trivet/node/store/faulty"
+	"github.com/trivetdb/trivet/node/internal/store/faulty"
 	"github.com/trivetdb/trivet/test/random"
 )
 

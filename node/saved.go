@@ -12,7 +12,7 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/node/internal/pressure"
-	"github.com/trivetdb/trivet/node/store/disk"
+	"github.com/trivetdb/trivet/node/internal/store/disk"
 )
 
 // simpledb's SAVE writes into a directory below the data directory of this node alone.

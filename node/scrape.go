@@ -8,8 +8,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
 
+	"github.com/trivetdb/trivet/node/internal/web"
 	"github.com/trivetdb/trivet/node/queues"
-	"github.com/trivetdb/trivet/node/web"
 )
 
 const withheldMetric = "trivet_names_withheld"

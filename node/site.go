@@ -11,9 +11,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/trivetdb/trivet/node/console"
+	"github.com/trivetdb/trivet/node/internal/console"
+	"github.com/trivetdb/trivet/node/internal/web"
 	"github.com/trivetdb/trivet/node/server"
-	"github.com/trivetdb/trivet/node/web"
 )
 
 // A site is what the node serves over HTTP: probes, metrics, the console and profiles. It is up

@@ -20,9 +20,9 @@ import (
 	"github.com/trivetdb/trivet/node/internal/peer"
 	"github.com/trivetdb/trivet/node/internal/peerauth"
 	"github.com/trivetdb/trivet/node/internal/replica"
+	"github.com/trivetdb/trivet/node/internal/store"
+	"github.com/trivetdb/trivet/node/internal/web"
 	"github.com/trivetdb/trivet/node/server"
-	"github.com/trivetdb/trivet/node/store"
-	"github.com/trivetdb/trivet/node/web"
 )
 
 // A reporter describes this node and its cluster, for operators, probes and other nodes. It reads

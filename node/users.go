@@ -17,9 +17,9 @@ import (
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/node/internal/consensus/lead"
 	"github.com/trivetdb/trivet/node/internal/replica"
+	"github.com/trivetdb/trivet/node/internal/store"
 	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/node/server"
-	"github.com/trivetdb/trivet/node/store"
 	"github.com/trivetdb/trivet/node/textfile"
 )
 

@@ -2,7 +2,7 @@
 import js from '@eslint/js'
 import globals from 'globals'
 
-const page = 'node/console/page/**'
+const page = 'node/internal/console/page/**'
 
 export default [
   js.configs.recommended,

@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/trivetdb/trivet/cmd/trivet/internal/usage"
-	"github.com/trivetdb/trivet/node/store"
+	"github.com/trivetdb/trivet/node/backup"
 )
 
 func droppedCommand() *cobra.Command {
@@ -43,7 +43,7 @@ the place of cat and rm in a container without a shell.`,
 }
 
 func namesDropped(_ *cobra.Command, args []string) error {
-	if !store.IsDropped(args[0]) {
+	if !backup.IsDropped(args[0]) {
 		return usage.Errorf("%q is not a backup of dropped writes; use the path that trivet status shows, which ends in dropped-TIME.backup", args[0])
 	}
 	return nil

@@ -8,10 +8,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/trivetdb/trivet/cmd/trivet/ingest"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/admin"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/change"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/display"
+	"github.com/trivetdb/trivet/cmd/trivet/internal/ingest"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/input"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/move"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/usage"

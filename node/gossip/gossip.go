@@ -14,8 +14,8 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/trivetdb/trivet/node/internal/host"
+	"github.com/trivetdb/trivet/node/internal/logging"
 	"github.com/trivetdb/trivet/node/internal/task"
-	"github.com/trivetdb/trivet/node/logging"
 )
 
 // Options say how to find other nodes, and what to tell them.

@@ -6,7 +6,7 @@ import (
 	"runtime/metrics"
 	"time"
 
-	"github.com/trivetdb/trivet/node/tick"
+	"github.com/trivetdb/trivet/node/internal/tick"
 )
 
 const (

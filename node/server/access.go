@@ -11,7 +11,7 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/spec"
-	"github.com/trivetdb/trivet/node/web"
+	"github.com/trivetdb/trivet/node/internal/web"
 	"github.com/trivetdb/trivet/resp"
 )
 

@@ -4,7 +4,7 @@ import (
 	"net"
 	"testing"
 
-	"github.com/trivetdb/trivet/node/web"
+	"github.com/trivetdb/trivet/node/internal/web"
 )
 
 func TestLook(t *testing.T) {

@@ -18,7 +18,7 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/spec"
-	"github.com/trivetdb/trivet/node/server/tracking"
+	"github.com/trivetdb/trivet/node/server/internal/tracking"
 	"github.com/trivetdb/trivet/resp"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/trivetdb/trivet/node/server/netio"
+	"github.com/trivetdb/trivet/node/server/internal/netio"
 )
 
 // A client that writes a whole pipeline before it reads the first reply gets all

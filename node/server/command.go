@@ -8,7 +8,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/spec"
-	"github.com/trivetdb/trivet/node/server/usage"
+	"github.com/trivetdb/trivet/node/server/internal/usage"
 	"github.com/trivetdb/trivet/resp"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/spec"
-	"github.com/trivetdb/trivet/node/server/usage"
+	"github.com/trivetdb/trivet/node/server/internal/usage"
 	"github.com/trivetdb/trivet/resp"
 )
 

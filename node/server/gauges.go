@@ -13,8 +13,8 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/server/internal/budget"
 	"github.com/trivetdb/trivet/node/server/internal/counters"
-	"github.com/trivetdb/trivet/node/server/netio"
-	"github.com/trivetdb/trivet/node/server/pubsub"
+	"github.com/trivetdb/trivet/node/server/internal/netio"
+	"github.com/trivetdb/trivet/node/server/internal/pubsub"
 	"github.com/trivetdb/trivet/resp"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/node/server/internal/budget"
-	"github.com/trivetdb/trivet/node/server/netio"
+	"github.com/trivetdb/trivet/node/server/internal/netio"
 )
 
 // A source is what a session's reader reads from.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/server/internal/counters"
-	"github.com/trivetdb/trivet/node/server/netio"
+	"github.com/trivetdb/trivet/node/server/internal/netio"
 	"github.com/trivetdb/trivet/resp"
 )
 

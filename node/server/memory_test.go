@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/node/server/internal/counters"
-	"github.com/trivetdb/trivet/node/server/netio"
+	"github.com/trivetdb/trivet/node/server/internal/netio"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/random"
 	"github.com/trivetdb/trivet/test/raw"

@@ -8,7 +8,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/server/internal/counters"
-	"github.com/trivetdb/trivet/node/server/pubsub"
+	"github.com/trivetdb/trivet/node/server/internal/pubsub"
 	"github.com/trivetdb/trivet/test/raw"
 )
 

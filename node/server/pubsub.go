@@ -8,9 +8,9 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/server/internal/pubsub"
 	"github.com/trivetdb/trivet/node/server/internal/reply"
-	"github.com/trivetdb/trivet/node/server/pubsub"
-	"github.com/trivetdb/trivet/node/server/tracking"
+	"github.com/trivetdb/trivet/node/server/internal/tracking"
 	"github.com/trivetdb/trivet/resp"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
-	"github.com/trivetdb/trivet/node/server/pubsub"
+	"github.com/trivetdb/trivet/node/server/internal/pubsub"
 )
 
 func TestPubSubResp2(t *testing.T) {

@@ -6,9 +6,9 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/num"
+	"github.com/trivetdb/trivet/node/internal/stats"
 	"github.com/trivetdb/trivet/node/memory"
 	"github.com/trivetdb/trivet/node/server/internal/reply"
-	"github.com/trivetdb/trivet/node/server/stats"
 	"github.com/trivetdb/trivet/resp"
 )
 

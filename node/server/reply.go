@@ -3,11 +3,11 @@ package server
 import (
 	"io"
 
+	"github.com/trivetdb/trivet/node/internal/stats"
 	"github.com/trivetdb/trivet/node/server/internal/budget"
 	"github.com/trivetdb/trivet/node/server/internal/counters"
+	"github.com/trivetdb/trivet/node/server/internal/netio"
 	"github.com/trivetdb/trivet/node/server/internal/reply"
-	"github.com/trivetdb/trivet/node/server/netio"
-	"github.com/trivetdb/trivet/node/server/stats"
 	"github.com/trivetdb/trivet/resp"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/trivetdb/trivet/node/server/netio"
+	"github.com/trivetdb/trivet/node/server/internal/netio"
 )
 
 // A long string is sent from where it lies. It arrives whole, between others, and stays

@@ -9,7 +9,7 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/internal/backend"
-	"github.com/trivetdb/trivet/node/server/classic"
+	"github.com/trivetdb/trivet/node/server/internal/classic"
 	"github.com/trivetdb/trivet/resp"
 )
 

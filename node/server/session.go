@@ -14,8 +14,8 @@ import (
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/node/internal/backend"
 	"github.com/trivetdb/trivet/node/server/internal/budget"
+	"github.com/trivetdb/trivet/node/server/internal/netio"
 	"github.com/trivetdb/trivet/node/server/internal/operator"
-	"github.com/trivetdb/trivet/node/server/netio"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/transport"
 )

@@ -6,8 +6,8 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/internal/stats"
 	"github.com/trivetdb/trivet/node/server/internal/reply"
-	"github.com/trivetdb/trivet/node/server/stats"
 	"github.com/trivetdb/trivet/resp"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/trivetdb/trivet/node/server/stats"
+	"github.com/trivetdb/trivet/node/internal/stats"
 	"github.com/trivetdb/trivet/resp"
 )
 

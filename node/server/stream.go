@@ -5,7 +5,7 @@ import (
 	"unsafe"
 
 	"github.com/trivetdb/trivet/node/server/internal/budget"
-	"github.com/trivetdb/trivet/node/server/netio"
+	"github.com/trivetdb/trivet/node/server/internal/netio"
 	"github.com/trivetdb/trivet/resp"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/internal/pressure"
-	"github.com/trivetdb/trivet/node/server/tracking"
+	"github.com/trivetdb/trivet/node/server/internal/tracking"
 	"github.com/trivetdb/trivet/resp"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/spec"
-	"github.com/trivetdb/trivet/node/server/usage"
+	"github.com/trivetdb/trivet/node/server/internal/usage"
 )
 
 // notation writes arguments as a usage has them.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/spec"
-	"github.com/trivetdb/trivet/node/server/pubsub"
+	"github.com/trivetdb/trivet/node/server/internal/pubsub"
 	"github.com/trivetdb/trivet/resp"
 )
 

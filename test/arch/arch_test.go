@@ -24,7 +24,7 @@ const (
 )
 
 // basics are what the parts of a node share. No part imports another, save for these.
-var basics = []string{"node/internal/codec", "node/internal/cold", "node/internal/consensus", "node/internal/consensus/...", "node/internal/peer", "node/internal/pressure", "node/internal/task", "node/internal/backend", "node/store", "node/tick"}
+var basics = []string{"node/internal/codec", "node/internal/cold", "node/internal/consensus", "node/internal/consensus/...", "node/internal/peer", "node/internal/pressure", "node/internal/task", "node/internal/backend", "node/internal/store", "node/internal/tick"}
 
 // arrows say what the packages may import of this module. A pattern that ends
 // with /... means what lies below.
@@ -38,53 +38,52 @@ var arrows = append(machineArrows, []arrow{
 	{[]string{cli + "archive"}, []string{cli + "admin", cli + "backupstore", cli + "display", cli + "input", cli + "usage", "fsm", "node/backup", "resp"}},
 	{[]string{cli + "jobs"}, []string{cli + "admin", cli + "change", cli + "display", "fsm", "fsm/glob", "node/queues", "node/server"}},
 	{[]string{cli + "bench", cli + "doctor"}, []string{cli + "admin", cli + "change", cli + "display", "node/queues", "node/server"}},
-	{[]string{cli + "move"}, []string{cli + "admin", cli + "change", cli + "display", cli + "input", "cmd/trivet/ingest", "fsm", "fsm/acl", "fsm/spec", "node/backup", "node/server"}},
+	{[]string{cli + "move"}, []string{cli + "admin", cli + "change", cli + "display", cli + "input", "cmd/trivet/internal/ingest", "fsm", "fsm/acl", "fsm/spec", "node/backup", "node/server"}},
 	{[]string{cli + "support"}, []string{cli + "admin", cli + "display", cli + "doctor", "node/server"}},
 	{[]string{cli + "demo"}, []string{cli + "admin", cli + "display", cli + "process", "node", "node/server"}},
 	{[]string{cli + "helmhook"}, []string{cli + "admin", cli + "backupstore", "fsm/acl", "node", "node/kubernetes", "node/server"}},
-	{[]string{"cmd/trivet/ingest"}, []string{cli + "input", "fsm/rdb", "node/backup", "resp"}},
+	{[]string{"cmd/trivet/internal/ingest"}, []string{cli + "input", "fsm/rdb", "node/backup", "resp"}},
 	{[]string{"node/internal/psync"}, []string{"resp"}},
-	{[]string{"node/internal/codec", "node/internal/pressure", "node/textfile", "node/tick"}, nil},
+	{[]string{"node/internal/codec", "node/internal/pressure", "node/textfile", "node/internal/tick"}, nil},
 	{[]string{"node/internal/consensus/lead"}, []string{"node/internal/task"}},
 	{[]string{"node/internal/consensus/appends"}, []string{"node/internal/codec", "transport"}},
-	{[]string{"node/lead", "node/appends"}, []string{"node/internal/consensus/..."}}, // deprecated aliases
 	{[]string{"node/internal/backend"}, []string{"node/backup", "fsm", "fsm/acl", "resp"}},
-	{[]string{"node/internal/task"}, []string{"node/tick"}},
-	{[]string{"node/internal/procs"}, []string{"node/internal/task", "node/tick"}},
+	{[]string{"node/internal/task"}, []string{"node/internal/tick"}},
+	{[]string{"node/internal/procs"}, []string{"node/internal/task", "node/internal/tick"}},
 	{[]string{"node/internal/spool"}, []string{"node/internal/vfs"}},
 	{[]string{"node/internal/cold"}, []string{"node/internal/task", "node/internal/vfs", "fsm/value"}},
 	{[]string{"node/internal/offline"}, []string{"node/internal/cold", "node/internal/vfs", "fsm", "fsm/spec", "fsm/value", "resp"}},
 	{[]string{"node/internal/peer"}, []string{"node/internal/backend", "transport"}},
 	{[]string{"node/internal/clock"}, []string{"node/internal/codec", "node/internal/peer", "node/internal/task", "transport"}},
-	{[]string{"node/internal/consensus"}, slices.Concat(basics, []string{"node/logging", "fsm", "transport"})},
-	{[]string{"node/internal/audit"}, []string{"node/internal/peer", "node/internal/pressure", "node/internal/task", "node/internal/vfs", "node/backup", "node/tick", "fsm"}},
+	{[]string{"node/internal/consensus"}, slices.Concat(basics, []string{"node/internal/logging", "fsm", "transport"})},
+	{[]string{"node/internal/audit"}, []string{"node/internal/peer", "node/internal/pressure", "node/internal/task", "node/internal/vfs", "node/backup", "node/internal/tick", "fsm"}},
 	{[]string{"node/internal/health"}, slices.Concat(basics, []string{"node/memory"})},
 	{[]string{"node/internal/membership"}, slices.Concat(basics, []string{"node/gossip", "fsm", "fsm/spec", "resp", "transport"})},
 	{[]string{"node/internal/peerauth"}, []string{"node/internal/peer", "node/internal/task", "node/gossip", "fsm", "fsm/acl", "transport"}},
-	{[]string{"node/internal/replica"}, slices.Concat(basics, []string{"node/internal/clock", "node/memory", "node/waiting", "fsm", "fsm/acl", "fsm/cost", "fsm/spec", "fsm/value", "resp", "transport"})},
+	{[]string{"node/internal/replica"}, slices.Concat(basics, []string{"node/internal/clock", "node/memory", "node/internal/waiting", "fsm", "fsm/acl", "fsm/cost", "fsm/spec", "fsm/value", "resp", "transport"})},
 	{[]string{"node/internal/replication"}, []string{"node/backup", "node/internal/pressure", "node/internal/psync", "node/internal/task", "node/internal/backend", "fsm", "fsm/rdb", "fsm/spec", "resp"}},
 	{[]string{"node/internal/sim"}, []string{"node", "node/...", "fsm", "resp", "test/raw"}}, // it runs whole nodes
 	{[]string{"node/queues"}, []string{"fsm/glob", "fsm/spec", "node/queues/internal/pickle", "resp"}},
-	{[]string{"node/waiting"}, []string{"node/internal/codec", "node/internal/consensus/lead", "node/internal/task", "node/tick", "fsm", "fsm/spec"}},
+	{[]string{"node/internal/waiting"}, []string{"node/internal/codec", "node/internal/consensus/lead", "node/internal/task", "node/internal/tick", "fsm", "fsm/spec"}},
 	{[]string{front + "budget"}, []string{"fsm/cost", "resp"}},
-	{[]string{"node/server/netio"}, []string{front + "budget", "resp"}},
-	{[]string{front + "counters"}, []string{"node/server/stats", "resp"}},
+	{[]string{"node/server/internal/netio"}, []string{front + "budget", "resp"}},
+	{[]string{front + "counters"}, []string{"node/internal/stats", "resp"}},
 	{[]string{front + "reply"}, []string{"node/internal/backend", "fsm", "resp"}},
 	{[]string{front + "operator"}, []string{front + "counters", front + "reply", "node/internal/backend", "node/internal/pressure", "fsm", "fsm/acl", "fsm/cost", "fsm/num", "fsm/spec", "resp"}},
-	{[]string{front + "info"}, []string{front + "budget", front + "counters", front + "reply", "node/internal/backend", "node/internal/pressure", "node/internal/task", "node/memory", "node/tick",
-		"node/server/pubsub", "node/server/stats", "node/server/tracking", "fsm", "fsm/acl", "resp"}},
-	{[]string{"node/server/delivery"}, []string{"node/internal/task", "fsm", "resp"}},
+	{[]string{front + "info"}, []string{front + "budget", front + "counters", front + "reply", "node/internal/backend", "node/internal/pressure", "node/internal/task", "node/memory", "node/internal/tick",
+		"node/server/internal/pubsub", "node/internal/stats", "node/server/internal/tracking", "fsm", "fsm/acl", "resp"}},
+	{[]string{"node/server/internal/delivery"}, []string{"node/internal/task", "fsm", "resp"}},
 	{[]string{"node/server/..."}, []string{"fsm", "fsm/acl", "fsm/cost", "fsm/num", "fsm/spec", "resp"}}, // what needs no session
 	{[]string{"node", "node/..."}, []string{"node/...", "transport", "fsm", "fsm/acl", "fsm/cost", "fsm/num", "fsm/spec", "resp"}},
-	{[]string{"fsm"}, []string{"fsm/acl", "fsm/calc", "fsm/cost", "fsm/geo", "fsm/glob", "fsm/internal/...", "fsm/lua", "fsm/num", "fsm/rdb", "fsm/spec", "fsm/value", "resp"}},
+	{[]string{"fsm"}, []string{"fsm/acl", "fsm/internal/calc", "fsm/cost", "fsm/internal/geo", "fsm/glob", "fsm/internal/...", "fsm/internal/lua", "fsm/num", "fsm/rdb", "fsm/spec", "fsm/value", "resp"}},
 	{[]string{"fsm/spec"}, []string{"fsm/acl", "fsm/internal/level", "fsm/num", "resp"}},
-	{[]string{"fsm/geo"}, []string{"fsm/calc"}},
+	{[]string{"fsm/internal/geo"}, []string{"fsm/internal/calc"}},
 	{[]string{"fsm/value"}, []string{"fsm/cost", "fsm/num", "resp"}}, // it knows no command
 	{[]string{"fsm/acl"}, []string{"fsm/cost", "fsm/glob"}},
-	{[]string{"fsm/lua"}, []string{"fsm/calc", "fsm/cost", "fsm/lua/...", "resp"}},
-	{[]string{"fsm/lua/cjson", "fsm/lua/cmsgpack", "fsm/lua/cstruct"}, []string{"fsm/cost", "fsm/lua/native", "fsm/lua/number"}},
-	{[]string{"fsm/lua/native"}, []string{"fsm/cost", "fsm/lua/number"}},
-	{[]string{"fsm/calc", "fsm/cost", "fsm/glob", "fsm/lua/number", "fsm/lua/pattern", "fsm/num", "fsm/rdb"}, nil},
+	{[]string{"fsm/internal/lua"}, []string{"fsm/internal/calc", "fsm/cost", "fsm/internal/lua/...", "resp"}},
+	{[]string{"fsm/internal/lua/cjson", "fsm/internal/lua/cmsgpack", "fsm/internal/lua/cstruct"}, []string{"fsm/cost", "fsm/internal/lua/native", "fsm/internal/lua/number"}},
+	{[]string{"fsm/internal/lua/native"}, []string{"fsm/cost", "fsm/internal/lua/number"}},
+	{[]string{"fsm/internal/calc", "fsm/cost", "fsm/glob", "fsm/internal/lua/number", "fsm/internal/lua/pattern", "fsm/num", "fsm/rdb"}, nil},
 	{[]string{"resp", "transport"}, nil},
 	{[]string{"test/..."}, []string{"cmd/...", "node", "node/...", "transport", "fsm", "fsm/...", "resp", "test/..."}},
 }...)
@@ -103,19 +102,19 @@ var strangers = map[string][]string{
 
 // excepted are the imports that single files have nevertheless.
 var excepted = map[string]string{
-	"fsm/lua/native/heap.go":  "unsafe", // reads gopher-lua's unexported fields; no address affects its result
-	"fsm/lua/native/arena.go": "unsafe", // and writes them, to use tables again
+	"fsm/internal/lua/native/heap.go":  "unsafe", // reads gopher-lua's unexported fields; no address affects its result
+	"fsm/internal/lua/native/arena.go": "unsafe", // and writes them, to use tables again
 }
 
 // owners say which packages alone may import some modules.
 var owners = map[string][]string{
 	"github.com/hashicorp/...": {"node", "node/..."},
-	"go.etcd.io/...":           {"node/store", "test/bench/load"}, // where it is a server to compare with
+	"go.etcd.io/...":           {"node/internal/store", "test/bench/load"}, // where it is a server to compare with
 	"github.com/spf13/...":     {"cmd/trivet"},
-	"github.com/redis/...":     {"cmd/trivet", "cmd/trivet/ingest", cli + "admin", cli + "bench", cli + "helmhook", cli + "jobs", cli + "move", "test/..."},
-	"github.com/yuin/...":      {"fsm/lua", "fsm/lua/..."},
+	"github.com/redis/...":     {"cmd/trivet", "cmd/trivet/internal/ingest", cli + "admin", cli + "bench", cli + "helmhook", cli + "jobs", cli + "move", "test/..."},
+	"github.com/yuin/...":      {"fsm/internal/lua", "fsm/internal/lua/..."},
 	"github.com/minio/...":     {cli + "backupstore"},
-	"go.opentelemetry.io/...":  {"node/telemetry"},
+	"go.opentelemetry.io/...":  {"node/internal/telemetry"},
 }
 
 // directories that may lie at the top. Files may, too.
@@ -238,10 +237,11 @@ func TestStrangers(t *testing.T) {
 }
 
 // TestParts keeps the parts of a node, their tests and the simulator from importing the server. They share package backend with it.
+// The console is a client of the server.
 func TestParts(t *testing.T) {
 	for _, f := range files(t) {
 		for _, i := range f.imports {
-			if matches([]string{"node/internal/..."}, f.dir) && matches([]string{module + "/node/server", module + "/node/server/..."}, i) {
+			if matches([]string{"node/internal/..."}, f.dir) && f.dir != "node/internal/console" && matches([]string{module + "/node/server", module + "/node/server/..."}, i) {
 				t.Errorf("%s imports %s", f.path, i)
 			}
 		}
@@ -250,7 +250,7 @@ func TestParts(t *testing.T) {
 
 // TestRaft keeps hashicorp/raft inside package consensus and the stores, in tests too.
 func TestRaft(t *testing.T) {
-	drivers := []string{"node/internal/consensus", "node/internal/consensus/...", "node/store", "node/store/...", "node/internal/sim/portable"}
+	drivers := []string{"node/internal/consensus", "node/internal/consensus/...", "node/internal/store", "node/internal/store/...", "node/internal/sim/portable"}
 	for _, f := range files(t) {
 		for _, i := range f.imports {
 			if (i == "github.com/hashicorp/raft" || i == "github.com/hashicorp/raft-autopilot") && !matches(drivers, f.dir) {
@@ -283,10 +283,10 @@ func TestRules(t *testing.T) {
 		{"node", "test/cluster", false, false},
 		{"node", "test/cluster", true, true},
 		{"node/server", "node", false, false},
-		{"node/server", "node/web", false, true},
-		{"node/waiting", "node/server", false, false},
+		{"node/server", "node/internal/web", false, true},
+		{"node/internal/waiting", "node/server", false, false},
 		{"fsm/value", "fsm/spec", false, false},
-		{"node/server/netio", "node/server", false, false},
+		{"node/server/internal/netio", "node/server", false, false},
 		{front + "operator", "node/server", true, false},
 		{"fsm", "resp", false, true},
 		{"fsm", inner + "fsmtest", false, false},

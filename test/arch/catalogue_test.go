@@ -224,7 +224,7 @@ func TestNoRetypedErrors(t *testing.T) {
 // pageScripts returns the console's own JavaScript files.
 func pageScripts(t *testing.T) (paths []string) {
 	t.Helper()
-	err := fs.WalkDir(os.DirFS(root), "node/console/page", func(path string, _ fs.DirEntry, err error) error {
+	err := fs.WalkDir(os.DirFS(root), "node/internal/console/page", func(path string, _ fs.DirEntry, err error) error {
 		if strings.HasSuffix(path, ".js") && !strings.Contains(path, "/vendor/") {
 			paths = append(paths, path)
 		}

@@ -18,8 +18,8 @@ var tools = []struct {
 		regexp.MustCompile(`resp\.NewReader\(|"\*%d\\r\\n"`),
 		[]string{
 			"test/raw", "resp",
-			"test/transcript/file.go",         // it parses the lines of a file
-			"cmd/trivet/ingest/redis_test.go", // it is a server
+			"test/transcript/file.go",                  // it parses the lines of a file
+			"cmd/trivet/internal/ingest/redis_test.go", // it is a server
 		},
 	},
 	{

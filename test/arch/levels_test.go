@@ -51,7 +51,7 @@ func levelChecks(f *ast.File) (found []token.Pos) {
 // TestLevels has code ask for a feature of package level, and never for a number.
 func TestLevels(t *testing.T) {
 	for _, f := range files(t) {
-		otherLevel := f.path == "fsm/lua/redis.go" // that of redis.log
+		otherLevel := f.path == "fsm/internal/lua/redis.go" // that of redis.log
 		if f.test || otherLevel || f.dir == "fsm/internal/level" || f.path == "fsm/level.go" || strings.HasPrefix(f.dir, "test/") {
 			continue
 		}

@@ -37,7 +37,7 @@ func TestSourcesAreWatched(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range []string{"cmd/trivet", "node", "node/store", "node/console/page", "go.mod", "go.sum"} {
+	for _, name := range []string{"cmd/trivet", "node", "node/internal/store", "node/internal/console/page", "go.mod", "go.sum"} {
 		if !strings.Contains(string(log), " "+filepath.Join(root, name)+"\n") {
 			t.Errorf("go test does not hear of %s", name)
 		}

@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm"
-	"github.com/trivetdb/trivet/fsm/lua"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/transcript"
 )
@@ -39,7 +38,7 @@ func TestScriptsRESP3(t *testing.T) {
 				words := append([]string{"EVAL", s.Code}, transcript.ScriptArgs...)
 				want := string(r.do(words...).Append(nil, resp.RESP3))
 				got := string(st.do(t, words).Append(nil, resp.RESP3))
-				got, want = strings.ReplaceAll(got, lua.Sum(s.Code), "SHA"), strings.ReplaceAll(want, lua.Sum(s.Code), "SHA")
+				got, want = strings.ReplaceAll(got, scriptSum(s.Code), "SHA"), strings.ReplaceAll(want, scriptSum(s.Code), "SHA")
 				if got != want && !s.Differs && !slices.Contains(otherRESP3, s.Code) {
 					t.Errorf("%s:%d: %s\nRedis answers\n%q\nwe\n%q", f.Name, s.Line, s.Code, want, got)
 				}

@@ -3,11 +3,12 @@
 package redis
 
 import (
+	"crypto/sha1"
+	"fmt"
 	"path/filepath"
 	"strings"
 	"testing"
 
-	"github.com/trivetdb/trivet/fsm/lua"
 	"github.com/trivetdb/trivet/test/transcript"
 )
 
@@ -27,7 +28,7 @@ func TestScripts(t *testing.T) {
 					continue
 				}
 				got := transcript.Format(r.do(append([]string{"EVAL", s.Code}, transcript.ScriptArgs...)...))
-				got = strings.ReplaceAll(got, lua.Sum(s.Code), "SHA")
+				got = strings.ReplaceAll(got, scriptSum(s.Code), "SHA")
 				if *rewrite {
 					s.Want = got
 				} else if got != s.Want {
@@ -42,3 +43,6 @@ func TestScripts(t *testing.T) {
 		})
 	}
 }
+
+// scriptSum is the name under which a server caches a script.
+func scriptSum(code string) string { return fmt.Sprintf("%x", sha1.Sum([]byte(code))) }

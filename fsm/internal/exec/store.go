@@ -5,10 +5,10 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
+	"github.com/trivetdb/trivet/fsm/internal/lua"
 	"github.com/trivetdb/trivet/fsm/internal/replication"
 	"github.com/trivetdb/trivet/fsm/internal/script/cache"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
-	"github.com/trivetdb/trivet/fsm/lua"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )

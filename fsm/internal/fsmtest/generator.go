@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm"
-	"github.com/trivetdb/trivet/fsm/lua"
+	"github.com/trivetdb/trivet/fsm/internal/lua"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/random"

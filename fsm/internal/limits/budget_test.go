@@ -8,8 +8,8 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/lua"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
-	"github.com/trivetdb/trivet/fsm/lua"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 )

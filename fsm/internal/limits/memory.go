@@ -3,8 +3,8 @@ package limits
 import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/lua"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
-	"github.com/trivetdb/trivet/fsm/lua"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"

@@ -4,8 +4,8 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/lua"
 	"github.com/trivetdb/trivet/fsm/internal/script/cache"
-	"github.com/trivetdb/trivet/fsm/lua"
 )
 
 // A Keeper caches the scripts of a request that was rolled back, from level 4 on.

@@ -10,8 +10,8 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
+	"github.com/trivetdb/trivet/fsm/internal/lua"
 	"github.com/trivetdb/trivet/fsm/internal/script/cache"
-	"github.com/trivetdb/trivet/fsm/lua"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/resp"
 )

@@ -9,9 +9,9 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
+	"github.com/trivetdb/trivet/fsm/internal/lua"
 	"github.com/trivetdb/trivet/fsm/internal/script"
 	"github.com/trivetdb/trivet/fsm/internal/script/cache"
-	"github.com/trivetdb/trivet/fsm/lua"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/test/transcript"
 )

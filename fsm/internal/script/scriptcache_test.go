@@ -8,8 +8,8 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
+	"github.com/trivetdb/trivet/fsm/internal/lua"
 	"github.com/trivetdb/trivet/fsm/internal/script/cache"
-	"github.com/trivetdb/trivet/fsm/lua"
 )
 
 // What EVAL brought is forgotten once much else was evaluated; what SCRIPT LOAD

@@ -7,7 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 	autopilot "github.com/hashicorp/raft-autopilot"
 
-	"github.com/trivetdb/trivet/node/logging"
+	"github.com/trivetdb/trivet/node/internal/logging"
 )
 
 // runAutopilot runs raft-autopilot whenever this node leads. It promotes new members that have

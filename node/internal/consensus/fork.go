@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/trivetdb/trivet/node/internal/peer"
-	"github.com/trivetdb/trivet/node/store"
+	"github.com/trivetdb/trivet/node/internal/store"
 )
 
 // timelineTimeout is how long a new leader's first entries wait for its timeline.

@@ -15,10 +15,10 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/trivetdb/trivet/node/internal/consensus/lead"
+	"github.com/trivetdb/trivet/node/internal/logging"
 	"github.com/trivetdb/trivet/node/internal/peer"
+	"github.com/trivetdb/trivet/node/internal/store"
 	"github.com/trivetdb/trivet/node/internal/task"
-	"github.com/trivetdb/trivet/node/logging"
-	"github.com/trivetdb/trivet/node/store"
 	"github.com/trivetdb/trivet/transport"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/trivetdb/trivet/node/internal/store"
 	"github.com/trivetdb/trivet/node/internal/task"
-	"github.com/trivetdb/trivet/node/store"
 )
 
 // An inbound filters the messages of other nodes on their way to Raft's main loop. It answers

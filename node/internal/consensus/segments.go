@@ -14,8 +14,8 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/internal/cold"
 	"github.com/trivetdb/trivet/node/internal/peer"
+	"github.com/trivetdb/trivet/node/internal/store"
 	"github.com/trivetdb/trivet/node/internal/task"
-	"github.com/trivetdb/trivet/node/store"
 )
 
 // segmentTimeout is how long a member may take to store a piece of a segment, or to answer an offer.

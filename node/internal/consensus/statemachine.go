@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/trivetdb/trivet/node/internal/peer"
-	"github.com/trivetdb/trivet/node/store"
+	"github.com/trivetdb/trivet/node/internal/store"
 )
 
 // A StateMachine is what the log is applied to. Level may be called at any time. The other

@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/trivetdb/trivet/node/logging"
+	"github.com/trivetdb/trivet/node/internal/logging"
 	"github.com/trivetdb/trivet/transport"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/trivetdb/trivet/node/internal/task"
-	"github.com/trivetdb/trivet/node/tick"
+	"github.com/trivetdb/trivet/node/internal/tick"
 )
 
 const (

@@ -16,9 +16,9 @@ import (
 	"github.com/trivetdb/trivet/node/gossip"
 	"github.com/trivetdb/trivet/node/internal/consensus/lead"
 	"github.com/trivetdb/trivet/node/internal/peer"
+	"github.com/trivetdb/trivet/node/internal/store"
 	"github.com/trivetdb/trivet/node/internal/task"
-	"github.com/trivetdb/trivet/node/store"
-	"github.com/trivetdb/trivet/node/tick"
+	"github.com/trivetdb/trivet/node/internal/tick"
 	"github.com/trivetdb/trivet/resp"
 )
 

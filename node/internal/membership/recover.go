@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/node/internal/peer"
-	"github.com/trivetdb/trivet/node/store"
+	"github.com/trivetdb/trivet/node/internal/store"
 )
 
 // RecoverName returns the node that a recovery token, NAME:WORD, is for.

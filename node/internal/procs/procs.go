@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/node/internal/task"
-	"github.com/trivetdb/trivet/node/tick"
+	"github.com/trivetdb/trivet/node/internal/tick"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"github.com/trivetdb/trivet/node/internal/consensus/lead"
 	"github.com/trivetdb/trivet/node/internal/peer"
 	"github.com/trivetdb/trivet/node/internal/task"
-	"github.com/trivetdb/trivet/node/waiting"
+	"github.com/trivetdb/trivet/node/internal/waiting"
 )
 
 // takeTimeout is how long a client waits at most for others to pop what it has pushed.

@@ -5,8 +5,8 @@ import (
 	"sync/atomic"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/internal/store"
 	"github.com/trivetdb/trivet/node/internal/task"
-	"github.com/trivetdb/trivet/node/store"
 )
 
 // A diskBudget divides a node's free disk space; see node/internal/cold/DESIGN.md.

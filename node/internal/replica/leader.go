@@ -7,7 +7,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/internal/consensus/lead"
-	"github.com/trivetdb/trivet/node/tick"
+	"github.com/trivetdb/trivet/node/internal/tick"
 )
 
 // expiryPeriod is how often the leader looks for keys and jobs that are due.

@@ -20,9 +20,9 @@ import (
 	"github.com/trivetdb/trivet/node/internal/cold"
 	"github.com/trivetdb/trivet/node/internal/peer"
 	"github.com/trivetdb/trivet/node/internal/pressure"
+	"github.com/trivetdb/trivet/node/internal/store"
 	"github.com/trivetdb/trivet/node/internal/task"
-	"github.com/trivetdb/trivet/node/store"
-	"github.com/trivetdb/trivet/node/waiting"
+	"github.com/trivetdb/trivet/node/internal/waiting"
 )
 
 // A machine guards the state, and implements consensus.StateMachine. The dispatcher and the stream

@@ -16,7 +16,7 @@ import (
 	"github.com/trivetdb/trivet/node/internal/consensus/lead"
 	"github.com/trivetdb/trivet/node/internal/pressure"
 	"github.com/trivetdb/trivet/node/internal/task"
-	"github.com/trivetdb/trivet/node/waiting"
+	"github.com/trivetdb/trivet/node/internal/waiting"
 	"github.com/trivetdb/trivet/resp"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/trivetdb/trivet/node/internal/consensus"
 	"github.com/trivetdb/trivet/node/internal/consensus/lead"
 	"github.com/trivetdb/trivet/node/internal/task"
-	"github.com/trivetdb/trivet/node/waiting"
+	"github.com/trivetdb/trivet/node/internal/waiting"
 	"github.com/trivetdb/trivet/test/random"
 )
 

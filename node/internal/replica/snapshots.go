@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/node/internal/consensus"
+	"github.com/trivetdb/trivet/node/internal/store"
 	"github.com/trivetdb/trivet/node/internal/task"
-	"github.com/trivetdb/trivet/node/store"
 )
 
 // After a snapshot fails, the next is tried after failedPause. If the disk has no space for one it

@@ -7,7 +7,7 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/internal/backend"
 	"github.com/trivetdb/trivet/node/internal/task"
-	"github.com/trivetdb/trivet/node/waiting"
+	"github.com/trivetdb/trivet/node/internal/waiting"
 )
 
 // piggybackDelay is how long a group that Rides waits for a batch to share.

@@ -12,7 +12,7 @@ import (
 	"github.com/trivetdb/trivet/node"
 	"github.com/trivetdb/trivet/node/internal/consensus"
 	"github.com/trivetdb/trivet/node/internal/sim/virtual"
-	"github.com/trivetdb/trivet/node/store"
+	"github.com/trivetdb/trivet/node/internal/store"
 )
 
 // A member is a machine that keeps a node running, as a service manager does.

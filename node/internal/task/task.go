@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/trivetdb/trivet/node/tick"
+	"github.com/trivetdb/trivet/node/internal/tick"
 )
 
 // A Group is a set of goroutines that stop together.

@@ -4,7 +4,7 @@ import (
 	"io/fs"
 	"os"
 
-	"github.com/trivetdb/trivet/node/store/disk"
+	"github.com/trivetdb/trivet/node/internal/store/disk"
 )
 
 // OS is the operating system's file system.

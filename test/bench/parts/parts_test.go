@@ -9,7 +9,7 @@ func TestPartOf(t *testing.T) {
 		stack []string
 	}{
 		{"clients: send, in the kernel", []string{"syscall.Syscall", "github.com/trivetdb/trivet/transport.(*rawWriter).write",
-			"github.com/trivetdb/trivet/node/server/netio.(*Output).Flush", "github.com/trivetdb/trivet/node/server.(*session).run"}},
+			"github.com/trivetdb/trivet/node/server/internal/netio.(*Output).Flush", "github.com/trivetdb/trivet/node/server.(*session).run"}},
 		{"clients: parse, check, reply", []string{"runtime.mallocgc", "github.com/trivetdb/trivet/node/server.(*session).run"}},
 		{"log: write and sync, in the kernel", []string{"internal/runtime/syscall/linux.Syscall6", "github.com/hashicorp/raft-wal.(*WAL).StoreLogs",
 			"github.com/hashicorp/raft.(*Raft).dispatchLogs"}},

@@ -9,9 +9,9 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/trivetdb/trivet/cmd/trivet/ingest"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/admin"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/change"
+	"github.com/trivetdb/trivet/cmd/trivet/internal/ingest"
 )
 
 // An Import copies a file, a server or all shards of a Redis Cluster once.

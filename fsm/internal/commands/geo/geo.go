@@ -6,10 +6,10 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
-	"github.com/trivetdb/trivet/fsm/geo"
 	"github.com/trivetdb/trivet/fsm/internal/commands/zset"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
+	"github.com/trivetdb/trivet/fsm/internal/geo"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/trivetdb/trivet/fsm/geo"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
+	"github.com/trivetdb/trivet/fsm/internal/geo"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/test/random"

@@ -6,11 +6,11 @@ import (
 	"slices"
 
 	"github.com/trivetdb/trivet/fsm/cost"
-	"github.com/trivetdb/trivet/fsm/geo"
 	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/commands/zset"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
+	"github.com/trivetdb/trivet/fsm/internal/geo"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"

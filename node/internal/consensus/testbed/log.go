@@ -3,7 +3,7 @@ package testbed
 import (
 	"github.com/hashicorp/raft"
 
-	"github.com/trivetdb/trivet/node/store"
+	"github.com/trivetdb/trivet/node/internal/store"
 )
 
 // EntrySizes returns the size of each entry in a directory's log.

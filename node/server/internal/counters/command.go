@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/trivetdb/trivet/node/server/stats"
+	"github.com/trivetdb/trivet/node/internal/stats"
 	"github.com/trivetdb/trivet/resp"
 )
 

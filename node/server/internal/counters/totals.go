@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/trivetdb/trivet/node/server/stats"
+	"github.com/trivetdb/trivet/node/internal/stats"
 )
 
 // A Baseline resets a counter that is kept elsewhere.

@@ -10,9 +10,9 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/node/internal/backend"
+	"github.com/trivetdb/trivet/node/internal/stats"
 	"github.com/trivetdb/trivet/node/server/internal/counters"
-	"github.com/trivetdb/trivet/node/server/pubsub"
-	"github.com/trivetdb/trivet/node/server/stats"
+	"github.com/trivetdb/trivet/node/server/internal/pubsub"
 	"github.com/trivetdb/trivet/resp"
 )
 

@@ -7,9 +7,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/trivetdb/trivet/node/internal/stats"
+	"github.com/trivetdb/trivet/node/internal/tick"
 	"github.com/trivetdb/trivet/node/server/internal/counters"
-	"github.com/trivetdb/trivet/node/server/stats"
-	"github.com/trivetdb/trivet/node/tick"
 )
 
 const ratePeriod = 100 * time.Millisecond

@@ -6,13 +6,13 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/internal/backend"
 	"github.com/trivetdb/trivet/node/internal/pressure"
+	"github.com/trivetdb/trivet/node/internal/stats"
 	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/node/memory"
 	"github.com/trivetdb/trivet/node/server/internal/budget"
 	"github.com/trivetdb/trivet/node/server/internal/counters"
-	"github.com/trivetdb/trivet/node/server/pubsub"
-	"github.com/trivetdb/trivet/node/server/stats"
-	"github.com/trivetdb/trivet/node/server/tracking"
+	"github.com/trivetdb/trivet/node/server/internal/pubsub"
+	"github.com/trivetdb/trivet/node/server/internal/tracking"
 	"github.com/trivetdb/trivet/resp"
 )
 
