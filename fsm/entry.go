@@ -161,8 +161,6 @@ type Group struct {
 	// Waits has a request postponed while too many pops are unconfirmed for its own to be kept. Brief has one
 	// postponed if the group's replies would exceed 64 KiB. See Postponed. They need level 5.
 	Waits, Brief bool
-	// Deprecated: Turn has no effect. Groups keep the order in which they are queued; see Place.
-	Turn uint64
 	// Place is left as soon as the node has queued the group, so that the next in a line of senders can follow
 	// it into the same batch. It may be nil, and is not encoded.
 	Place interface{ Leave() }

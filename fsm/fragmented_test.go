@@ -77,7 +77,7 @@ func TestRandomReplicas(t *testing.T) {
 			t.Parallel()
 			r := newReplicas(t, level)
 			w := newWorkload(t, func(c *fsm.Command) bool {
-				return c.Name == "TX|LEVEL" || level < fsm.LevelOf(c.Flags)
+				return c.Name == "TX|LEVEL" || level < c.Feature.Level()
 			})
 			entries := random.Size(300, 4000)
 			if level == fsm.NewestLevel {

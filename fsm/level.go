@@ -2,7 +2,6 @@ package fsm
 
 import (
 	"github.com/trivetdb/trivet/fsm/internal/level"
-	"github.com/trivetdb/trivet/fsm/spec"
 )
 
 // A Feature is behaviour that is off until the cluster has some level. docs/levels.md lists them all.
@@ -48,16 +47,3 @@ const (
 	// NewestLevel is the highest level that this version knows.
 	NewestLevel = level.Newest
 )
-
-// LevelOf returns the level below which a command with these flags is unknown, if that is at most 4.
-//
-// Deprecated: Use the Feature of the command's row.
-func LevelOf(flags spec.Flag) uint64 {
-	switch {
-	case flags&spec.Newer != 0:
-		return LevelBacklog
-	case flags&spec.Recent != 0:
-		return LevelAnswers
-	}
-	return 0
-}

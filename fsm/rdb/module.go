@@ -1,7 +1,5 @@
 package rdb
 
-import "fmt"
-
 // Values of modules consist of fields with a type, so they can be skipped without knowing the
 // module.
 const (
@@ -41,13 +39,6 @@ func (d *decoder) skipMeta() (found bool) {
 		d.skipModule()
 	})
 	return found
-}
-
-// A moduleValue is the error for a value of the module type that it names.
-type moduleValue string
-
-func (m moduleValue) Error() string {
-	return fmt.Sprintf("value of the module type %q, which only that module can read", string(m))
 }
 
 // moduleName returns the nine characters, of six bits each, in a module's number;

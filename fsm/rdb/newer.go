@@ -99,7 +99,7 @@ func (d *decoder) newer(v *Value, typ byte) bool {
 	case typ == typeModule2:
 		id := d.length()
 		d.skipModule()
-		d.flawed(fmt.Errorf("%w: %w", moduleValue(moduleName(id)), ErrForeign))
+		d.flawed(fmt.Errorf("value of the module type %q, which only that module can read: %w", moduleName(id), ErrForeign))
 	case d.valkey:
 		return d.newerValkey(v, typ)
 	case typ == typeStreams4 || typ == typeStreams5:

@@ -51,8 +51,6 @@ const (
 	Subscriber
 	// Alias marks a second name of another row, unknown to Redis.
 	Alias
-	// Recent marks a command that is unknown below level 3. It is derived from Row.Feature.
-	Recent
 	// CountAt1 and CountAt2 mark a row whose argument 1 or 2 is the number of keys that
 	// follow it. They come on top of those in Keys.
 	CountAt1
@@ -61,8 +59,6 @@ const (
 	Paired
 	// MayReplicate marks a command that is no write, but is held back by CLIENT PAUSE WRITE.
 	MayReplicate
-	// Newer marks a command that is unknown below level 4 or a higher one. It is derived, too.
-	Newer
 )
 
 // Common sets of flags for Local rows.

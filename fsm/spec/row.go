@@ -95,12 +95,6 @@ func add(r *Row) {
 	if table[r.Name] != nil {
 		panic("command " + r.Name + " is in the table twice")
 	}
-	switch {
-	case r.Feature.Level() > level.Leases.Level(): // the first commands that needed a level
-		r.Flags |= Newer
-	case r.Feature != nil:
-		r.Flags |= Recent
-	}
 	table[r.Name] = r
 	rows = append(rows, r)
 }

@@ -119,16 +119,6 @@ func (g *Group) Assign(s *Stream, id StreamID, d Delivery) {
 	}
 }
 
-// Redeliver notes that a consumer was given again what it has pending.
-//
-// Deprecated: Use Assign, which also sets the delivery's Order.
-func (g *Group) Redeliver(s *Stream, id StreamID, now int64) {
-	d := *g.Pending.Get(id)
-	d.At = now
-	d.Again()
-	g.Pending.put(id, d, s.epoch)
-}
-
 // Forget makes an entry no longer pending, as it was acknowledged or deleted. It reports
 // whether it was pending.
 func (g *Group) Forget(s *Stream, id StreamID) bool {

@@ -254,7 +254,7 @@ func (a *alone) ask(what, name string) error {
 
 func (a *alone) Remove(_ context.Context, name string, sure bool) error {
 	if !sure {
-		return errors.New(NotSure + "it leads")
+		return errors.New("not without YES: it leads")
 	}
 	return a.ask("remove", name)
 }

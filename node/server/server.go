@@ -36,7 +36,6 @@ import (
 type Options struct {
 	Backend      Backend               // the node; required
 	Passwords    []string              // of the default user; none: it needs none; see userTable
-	Password     string                // Deprecated: Use Passwords.
 	MaxClients   int                   // connections to all listeners together, at least 1; CONFIG SET maxclients
 	Redirect     bool                  // a follower answers MOVED to what it cannot serve, instead of forwarding it
 	Linearizable bool                  // new connections read linearizably, instead of locally
@@ -187,7 +186,7 @@ func New(opts Options) *Server {
 	}})
 	s.workers = newWorkerHosts(opts.Backend, s.settings.Load)
 	s.admin = s.newOperatorService()
-	s.users.configured = hashes(opts.passwords())
+	s.users.configured = hashes(opts.Passwords)
 	s.SetUsers(acl.NewUsers(), nil)
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.Configure(&fsm.Settings{})

@@ -14,11 +14,6 @@ type Command struct {
 	*spec.Row
 	Run func(tx *Tx, args [][]byte) resp.Value
 
-	// Spec is a copy of the row, for the commands that Lookup and Commands return.
-	//
-	// Deprecated: Use Row.
-	Spec spec.Row
-
 	handler Handler
 }
 
@@ -71,7 +66,7 @@ func Register(families ...Family) (added []*Command) {
 	}
 	for _, row := range spec.All() {
 		if h, ok := handlers[row.Name]; ok {
-			Table[row.Name] = &Command{Row: row, Run: Recorded(h.Run, h.Describe), Spec: *row, handler: h}
+			Table[row.Name] = &Command{Row: row, Run: Recorded(h.Run, h.Describe), handler: h}
 			added = append(added, Table[row.Name])
 		}
 	}

@@ -15,7 +15,7 @@ import (
 )
 
 // A Generator draws commands of all rows. It knows nothing of the rows but
-// their Spec, so a new row is tested as soon as it is in the table.
+// their row, so a new row is tested as soon as it is in the table.
 type Generator struct{ *rand.Rand }
 
 // NewGenerator returns a generator with the test's seed.

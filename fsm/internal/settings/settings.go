@@ -188,14 +188,6 @@ func (s *Settings) MayBeCold(data int64) bool {
 	return s.work.NodeMemory > 0 && data > int64(s.work.NodeMemory/keyspace.ResidentShare)
 }
 
-// PubSubLimit returns how many bytes may be buffered for a subscriber, or otherwise if that is not set.
-//
-// Deprecated: Use [Settings.BufferLimits].
-func (s *Settings) PubSubLimit(otherwise uint64) uint64 {
-	_, limit := s.BufferLimits(0, otherwise)
-	return limit
-}
-
 // isShared reports whether a standby gets a setting from its primary.
 func isShared(name string) bool {
 	switch name {

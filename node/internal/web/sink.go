@@ -31,7 +31,6 @@ type series[L labelType] struct {
 	labels []L
 	metric prometheus.Collector
 	scale  float64 // what reported values are multiplied by
-	alias  *alias  // nil if the name has not changed
 }
 
 // Describe implements prometheus.Collector. Which metrics there will be is not known.
@@ -44,9 +43,6 @@ func (s *sink[L]) Collect(c chan<- prometheus.Metric) {
 	s.mu.Unlock()
 	for _, one := range all {
 		one.metric.Collect(c)
-		if one.alias != nil {
-			one.alias.collect(one.metric.(prometheus.Metric), c)
-		}
 	}
 }
 
@@ -101,7 +97,7 @@ func (s *sink[L]) series(kind string, words []string, labels []L, create func(pr
 	if s.all == nil {
 		s.all = map[string]*series[L]{}
 	}
-	made := &series[L]{kind, slices.Clone(words), slices.Clone(labels), create(opts), scale(key), newAlias(key, opts)}
+	made := &series[L]{kind, slices.Clone(words), slices.Clone(labels), create(opts), scale(key)}
 	s.all[string(id)] = made
 	return made
 }

@@ -160,16 +160,6 @@ func TestMetrics(t *testing.T) {
 	if f := families["trivet_raft_last_index"]; f == nil || f.Metric[0].GetGauge().GetValue() != 42 || len(f.Metric[0].Label) != 0 {
 		t.Errorf("trivet_raft_last_index: %v", f)
 	}
-	// The names and units of ebad5f3.
-	if f := families["trivet_raft_apply"]; f == nil || f.Metric[0].GetCounter().GetValue() < 3 || families["trivet_memberlist_msg_alive"].GetMetric()[0].Label[0].GetValue() != "x" {
-		t.Errorf("trivet_raft_apply: %v", f)
-	}
-	if f := families["trivet_raft_leader_lastContact"]; f == nil || f.Metric[0].GetSummary().GetSampleSum() != 500 || f.Metric[0].GetSummary().GetQuantile()[2].GetValue() != 500 {
-		t.Errorf("trivet_raft_leader_lastContact: %v", f)
-	}
-	if f := families["trivet_raft_commitTime"]; f == nil || f.Metric[0].GetSummary().GetSampleSum() < 1000 {
-		t.Errorf("trivet_raft_commitTime: %v", f)
-	}
 	if _, err := second.Gather(); err != nil {
 		t.Error(err)
 	}

@@ -29,8 +29,8 @@ func exercise(t *testing.T, n *cluster.Node) {
 var metricName = regexp.MustCompile(`^trivet_[a-z0-9_]*[a-z0-9]$`)
 
 // metrics returns names, types and labels as a node shows them, but for those of Go's
-// runtime, which come and go with Go. What shows only after a fault or with a certificate
-// is taken from the source.
+// runtime, which come and go with Go, and for deprecated ones. What shows only after a fault or with a
+// certificate is taken from the source.
 func metrics(t *testing.T, v *version) set {
 	_, text := request(t, v.node, http.MethodGet, "/metrics")
 	parser := expfmt.NewTextParser(model.UTF8Validation)
@@ -40,7 +40,7 @@ func metrics(t *testing.T, v *version) set {
 	}
 	found := set{}
 	for name, family := range families {
-		if strings.HasPrefix(name, "go_") {
+		if strings.HasPrefix(name, "go_") || strings.HasPrefix(family.GetHelp(), "Deprecated: ") {
 			continue
 		}
 		found[name] = true

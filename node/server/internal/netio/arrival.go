@@ -97,11 +97,6 @@ func (o *Output) writeSize() int {
 // Marked reports whether marked replies are on their way. Any goroutine may call it.
 func (o *Output) Marked() bool { return o.some.Load() }
 
-// Look asks the kernel what has arrived.
-//
-// Deprecated: Arrived and Close do that themselves.
-func (o *Output) Look() { o.kernel.update() }
-
 // Arrived returns the numbers of marked replies that have arrived since the last call. It gives up
 // a client whose machine has not answered for Timeout: TCP would keep trying for 15 minutes, and
 // nobody else could have the jobs meanwhile.
