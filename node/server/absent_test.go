@@ -8,24 +8,6 @@ import (
 	"github.com/trivetdb/trivet/fsm/acl"
 )
 
-// TestAbsentCommandsAreAbsent fails once trivet has one of them. As an alias it would even run
-// although a rule denies it.
-func TestAbsentCommandsAreAbsent(t *testing.T) {
-	table := newTable()
-	for _, group := range absentCommands {
-		for _, name := range group.names {
-			if table.findPath([]byte(name)) != nil {
-				t.Errorf("%s is a command: remove it from absentCommands", name)
-			}
-		}
-	}
-	for _, r := range table.all {
-		if isAbsent(r.full) {
-			t.Errorf("%s counts as absent", r.full)
-		}
-	}
-}
-
 func TestRulesAboutAbsentCommands(t *testing.T) {
 	f := start(t, Options{})
 	w := dial(t, f.redis)

@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"strings"
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/internal/web"
+	"github.com/trivetdb/trivet/node/server/internal/command"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -28,7 +28,7 @@ type grants struct {
 const unsettledPause = 50 * time.Millisecond
 
 // permit returns the error for a command that the user may not run.
-func (s *session) permit(r *row, args [][]byte) resp.Value {
+func (s *session) permit(r *command.Row, args [][]byte) resp.Value {
 	why, fail := s.judge(r, args)
 	switch {
 	case why == acl.Allowed || fail.IsError():
@@ -43,7 +43,7 @@ func (s *session) permit(r *row, args [][]byte) resp.Value {
 
 // judge returns whether the user may run a command. For a user who may do everything that
 // costs two comparisons.
-func (s *session) judge(r *row, args [][]byte) (acl.Reason, resp.Value) {
+func (s *session) judge(r *command.Row, args [][]byte) (acl.Reason, resp.Value) {
 	if s.grants.of != s.srv.users.get() {
 		if fail := s.lookupUser(r); fail.IsError() {
 			return acl.DeniedCommand, fail
@@ -52,7 +52,7 @@ func (s *session) judge(r *row, args [][]byte) (acl.Reason, resp.Value) {
 	if s.grants.user == nil {
 		return acl.Allowed, resp.Nil
 	}
-	call := r.CallOf(args, r.cats)
+	call := r.CallOf(args, r.ACL)
 	why, at := s.grants.user.Check(call)
 	if why != acl.Allowed && why != acl.DeniedPattern {
 		s.deny(s.grants.user.Refuse(call, why, at))
@@ -64,18 +64,6 @@ func (s *session) judge(r *row, args [][]byte) (acl.Reason, resp.Value) {
 const pendingWait = 5 * time.Second
 
 var errUsersPending = spec.ErrorID("users-pending").Reply()
-
-// needsUsers reports whether a command waits until this node knows the users for certain: it shows
-// data or changes something. What helps to diagnose a node without a leader does not wait.
-func (r *row) needsUsers() bool {
-	switch name, _, _ := strings.Cut(r.Name, "|"); {
-	case r.command != nil, r.Changes:
-		return true
-	case r.Name == "RAFT|STATUS", r.Name == "RAFT|HISTORY", r.Name == "RAFT|DIGEST", r.Name == "CONFIG|GET", name == "SLOWLOG", name == "LATENCY":
-		return false
-	}
-	return r.Flags&spec.Admin != 0
-}
 
 // settle waits until this node has caught up with the leader once, and reports whether it has.
 func (s *session) settle() bool {
@@ -112,8 +100,8 @@ func (s *session) awaitPending() bool {
 }
 
 // lookupUser learns the user's permissions.
-func (s *session) lookupUser(r *row) resp.Value {
-	if !s.srv.users.settled.Load() && r.needsUsers() {
+func (s *session) lookupUser(r *command.Row) resp.Value {
+	if !s.srv.users.settled.Load() && r.NeedsUsers() {
 		// A node that finds no leader can still be stopped.
 		if !s.settle() && (r.Name != "SHUTDOWN" || s.ctx.Err() != nil) {
 			return s.srv.loading()
@@ -123,7 +111,7 @@ func (s *session) lookupUser(r *row) resp.Value {
 		}
 	}
 	// Scripts and changes of users meet the replicated users, and not the pending ones.
-	if r.special && !s.awaitPending() {
+	if r.Special && !s.awaitPending() {
 		return errUsersPending
 	}
 	settled := s.srv.users.settled.Load()
@@ -185,12 +173,12 @@ func (s *session) currentUsers() (*acl.Users, resp.Value, error) {
 	return s.srv.users.get(), resp.Nil, nil
 }
 
-func textDenied(user string, r *row) string {
+func textDenied(user string, r *command.Row) string {
 	return fmt.Sprintf("User %s has no permissions to run the '%s' command", user, r.FullName())
 }
 
 // errDenied is the reply to a command that a user may not run.
-func errDenied(why acl.Reason, user string, r *row) resp.Value {
+func errDenied(why acl.Reason, user string, r *command.Row) resp.Value {
 	if why == acl.DeniedCommand {
 		return resp.Err("NOPERM " + textDenied(user, r))
 	}
@@ -314,8 +302,8 @@ func (s *Server) httpAccess(path, subcommand string, from net.Addr, user, passwo
 	case u.Everything():
 		return web.Granted
 	}
-	r := s.table.findPath([]byte("RAFT|" + subcommand))
-	if why, _ := u.Check(r.CallOf([][]byte{[]byte("RAFT"), []byte(subcommand)}, r.cats)); why != acl.Allowed {
+	r := s.table.FindPath([]byte("RAFT|" + subcommand))
+	if why, _ := u.Check(r.CallOf([][]byte{[]byte("RAFT"), []byte(subcommand)}, r.ACL)); why != acl.Allowed {
 		return web.Forbidden
 	}
 	return web.Granted

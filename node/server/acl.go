@@ -10,7 +10,6 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/num"
-	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/server/internal/reply"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -22,7 +21,6 @@ var aclCode = code{
 	"ACL|DRYRUN":  aclDryRun,
 	"ACL|GENPASS": aclGenPass,
 	"ACL|GETUSER": upToDate(aclGetUser),
-	"ACL|HELP":    helpOf("ACL"),
 	"ACL|LIST":    upToDate(aclList),
 	"ACL|LOAD":    aclFile,
 	"ACL|LOG":     afterWrites(aclLog),
@@ -91,9 +89,9 @@ func aclCat(s *session, args [][]byte) resp.Value {
 		return errCategory(args[2])
 	}
 	list := resp.List()
-	for _, r := range s.srv.table.all {
-		if r.Permission() == r.Row && slices.Contains(r.cats, "@"+category) {
-			list.Elems = append(list.Elems, resp.Str(r.full))
+	for _, r := range s.srv.table.All {
+		if r.Permission() == r.Row && slices.Contains(r.ACL, "@"+category) {
+			list.Elems = append(list.Elems, resp.Str(r.Full))
 		}
 	}
 	return list
@@ -135,17 +133,14 @@ func (s *Server) dryRun(u *acl.User, args [][]byte) resp.Value {
 	if len(args) == 0 {
 		return errCommandNotFound(nil)
 	}
-	r := s.table.find(args[0], false)
-	if r != nil && r.Flags&spec.Container != 0 && len(args) > 1 {
-		r = r.sub(args[1])
-	}
+	r := s.table.Of(args)
 	switch {
 	case r == nil:
 		return errCommandNotFound(args[0])
 	case !r.ArityOK(len(args)):
-		return errArity(r.Row)
+		return r.ErrArity()
 	}
-	switch why, at := u.Check(r.CallOf(args, r.cats)); why {
+	switch why, at := u.Check(r.CallOf(args, r.ACL)); why {
 	case acl.Allowed, acl.DeniedPattern:
 		return resp.OK
 	case acl.DeniedCommand:

@@ -8,6 +8,7 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/internal/task"
+	"github.com/trivetdb/trivet/node/server/internal/command"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -26,7 +27,7 @@ const (
 )
 
 // lacksSpace reports whether a command is refused before it gets into the log or a transaction.
-func (s *session) lacksSpace(r *row, args [][]byte) bool {
+func (s *session) lacksSpace(r *command.Row, args [][]byte) bool {
 	switch {
 	case r.Flags&spec.DenyOOM == 0 || !s.srv.short.Load():
 		return false
@@ -42,7 +43,7 @@ func (s *session) lacksSpace(r *row, args [][]byte) bool {
 	for _, arg := range args {
 		size += len(arg)
 	}
-	return (size > maxSmallWrite || fsm.Produces(r.command, args)) && (!s.sender.besideWorker() || caches(r, args) && !s.sender.replaces(s.ctx, s.who.db, r, args))
+	return (size > maxSmallWrite || fsm.Produces(r.Command, args)) && (!s.sender.besideWorker() || caches(r, args) && !s.sender.replaces(s.ctx, s.who.db, r, args))
 }
 
 // lacksSpace reports whether a transaction is refused before it gets into the log: it pushes to a
@@ -54,12 +55,12 @@ func (tx *transaction) lacksSpace(s *session) bool {
 }
 
 // mayTake reports whether a command could take or finish a job.
-func mayTake(r *row) bool {
+func mayTake(r *command.Row) bool {
 	switch r.Group {
 	case spec.List, spec.SortedSet, spec.Stream, spec.Queue:
-		return r.Flags&spec.Write != 0 && !fsm.Enqueues(r.command) && r.Role != spec.AddsScored
+		return r.Flags&spec.Write != 0 && !fsm.Enqueues(r.Command) && r.Role != spec.AddsScored
 	}
-	return runsLua(r)
+	return r.RunsLua()
 }
 
 // isWorker returns the fsm.Group.Worker for the session's writes.

@@ -16,6 +16,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/node/server/internal/budget"
+	"github.com/trivetdb/trivet/node/server/internal/command"
 	"github.com/trivetdb/trivet/node/server/internal/reply"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -44,7 +45,7 @@ var (
 // the past. To lose no event, the session looks at next under mu before each read.
 type blocked struct {
 	s     *session
-	row   *row // nil for a client that does not wait for data
+	row   *command.Row // nil for a client that does not wait for data
 	db    int
 	args  [][]byte // copies
 	typed []bool
@@ -80,10 +81,10 @@ const (
 // block carries out a blocking command. It returns when the command would have begun if the
 // client had not waited. Ready has it tried at once, without a place in the queue, if nobody
 // waits for the same.
-func (s *session) block(r *row, args [][]byte, typed []bool) (v resp.Value, began time.Time, err error) {
+func (s *session) block(r *command.Row, args [][]byte, typed []bool) (v resp.Value, began time.Time, err error) {
 	s.showMonitors(r, args)
 	began = time.Now()
-	w, fail := fsm.WaitOf(r.command, args)
+	w, fail := fsm.WaitOf(r.Command, args)
 	if fail.IsError() {
 		return fail, began, nil
 	}
@@ -96,7 +97,7 @@ func (s *session) block(r *row, args [][]byte, typed []bool) (v resp.Value, bega
 	b.row, b.db, b.typed, b.since = r, s.who.db, slices.Clone(typed), began
 	b.args = s.call.keep(args)
 	b.resolveIDs()
-	w, _ = fsm.WaitOf(r.command, b.args) // its keys are parts of the arguments
+	w, _ = fsm.WaitOf(r.Command, b.args) // its keys are parts of the arguments
 	if w.Timeout > 0 && w.Timeout < forever.Milliseconds() {
 		b.until = began.Add(time.Duration(w.Timeout) * time.Millisecond)
 	}
@@ -222,7 +223,7 @@ func (b *blocked) try(woken bool) (v resp.Value, _ error) {
 		group.Add(txWoken, [][]byte{nil}, nil)
 	}
 	number := s.popNumber(b.row, b.args)
-	group.AddPop(number, b.row.command, b.args, b.typed)
+	group.AddPop(number, b.row.Command, b.args, b.typed)
 	replies, index, err := b.propose(group, number != 0)
 	switch {
 	case errors.Is(err, ErrNoLeader):

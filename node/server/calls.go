@@ -5,6 +5,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/server/internal/command"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -12,14 +13,14 @@ import (
 // counts for the scripts alone.
 func (s *Server) Called(calls fsm.Calls) {
 	for c, n := range calls.Commands {
-		r := s.table.findPath([]byte(c.Name))
+		r := s.table.FindPath([]byte(c.Name))
 		if r == nil || r.Flags&spec.Container != 0 { // the subcommand is not known
 			continue
 		}
 		s.counts.Commands.Add(n.Run)
-		r.stats.Calls.Add(n.Run)
-		r.stats.Failed.Add(n.Failed)
-		r.stats.Rejected.Add(n.Rejected)
+		r.Stats.Calls.Add(n.Run)
+		r.Stats.Failed.Add(n.Failed)
+		r.Stats.Rejected.Add(n.Rejected)
 	}
 	for code, n := range calls.Errors {
 		if n > 0 {
@@ -29,13 +30,13 @@ func (s *Server) Called(calls fsm.Calls) {
 }
 
 // observe counts a command of the session's client.
-func (s *session) observe(r *row, took time.Duration, v resp.Value) {
+func (s *session) observe(r *command.Row, took time.Duration, v resp.Value) {
 	s.countCalls(r, took, 1)
-	r.stats.Answered(v)
+	r.Stats.Answered(v)
 }
 
 // countCalls counts n commands that took the same time.
-func (s *session) countCalls(r *row, took time.Duration, n uint64) {
+func (s *session) countCalls(r *command.Row, took time.Duration, n uint64) {
 	s.gauges.ran.Add(int64(n))
-	s.srv.counts.Ran(&r.stats, took, n)
+	s.srv.counts.Ran(&r.Stats, took, n)
 }

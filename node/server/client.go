@@ -8,14 +8,11 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-const ()
-
 // clientCode has most of CLIENT. What a command sets belongs to this connection. LIST, KILL
 // and UNBLOCK find the clients of all nodes, as if they were those of one server.
 var clientCode = code{
 	"CLIENT|CAPA":     clientCapa,
 	"CLIENT|GETNAME":  clientGetName,
-	"CLIENT|HELP":     helpOf("CLIENT"),
 	"CLIENT|ID":       clientID,
 	"CLIENT|INFO":     clientInfo,
 	"CLIENT|KILL":     clientKill,
@@ -26,18 +23,6 @@ var clientCode = code{
 	"CLIENT|SETINFO":  clientSetInfo,
 	"CLIENT|SETNAME":  clientSetName,
 	"CLIENT|UNBLOCK":  everywhere(clientUnblock, sums),
-}
-
-// helpOf returns the HELP command of a container. It lists the rows of its subcommands.
-func helpOf(container string) func(*session, [][]byte) resp.Value {
-	return func(s *session, _ [][]byte) resp.Value {
-		lines := []resp.Value{resp.Status(container + " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:")}
-		for _, r := range s.srv.table.redis[container].order {
-			_, name, _ := strings.Cut(r.Name, "|")
-			lines = append(lines, resp.Status(strings.TrimSpace(name+" "+r.Usage)), resp.Status("    "+r.Summary))
-		}
-		return resp.List(lines...)
-	}
 }
 
 func clientID(s *session, _ [][]byte) resp.Value { return resp.Int(s.id) }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/fsm/num"
+	"github.com/trivetdb/trivet/node/server/internal/command"
 	"github.com/trivetdb/trivet/node/server/internal/reply"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -39,7 +40,7 @@ func (c *choice) has(s, me *session) bool {
 func (c *choice) parse(srv *Server, args [][]byte, errID resp.Value) resp.Value {
 	c.filters, c.ids = map[string]filter{}, map[string]map[int64]bool{}
 	for len(args) > 1 {
-		name, value := upperText(args[0]), args[1]
+		name, value := command.Upper(args[0]), args[1]
 		args = args[2:]
 		fail := resp.Nil
 		switch what, not := strings.CutPrefix(name, "NOT-"); {

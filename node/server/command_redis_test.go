@@ -12,6 +12,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/server/internal/command"
 	"github.com/trivetdb/trivet/node/server/internal/usage"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -20,12 +21,12 @@ import (
 var ofValkey = []string{"CLIENT|CAPA", "DELIFEQ", "SCRIPT|SHOW"}
 
 // sharedRows are those that both servers know.
-func sharedRows(t *testing.T, real *wire) (rows []*row) {
-	for _, r := range newTable().all {
+func sharedRows(t *testing.T, real *wire) (rows []*command.Row) {
+	for _, r := range command.NewTable().All {
 		if r.Flags&(spec.Alias|spec.ClassicOnly) != 0 {
 			continue
 		}
-		if info := real.value("COMMAND INFO " + r.full).Elems[0]; len(info.Elems) > 0 {
+		if info := real.value("COMMAND INFO " + r.Full).Elems[0]; len(info.Elems) > 0 {
 			rows = append(rows, r)
 		} else if !slices.Contains(ofValkey, r.Name) {
 			t.Errorf("%s: Redis has no such command", r.Name)
@@ -55,7 +56,7 @@ func facts(info resp.Value) (words []string) {
 func TestCommandInfoAgreesWithRedis(t *testing.T) {
 	real, ours := realRedis(t), dial(t, start(t, Options{}).redis)
 	for _, r := range sharedRows(t, real) {
-		want, got := facts(real.value("COMMAND INFO " + r.full).Elems[0]), facts(ours.value("COMMAND INFO " + r.full).Elems[0])
+		want, got := facts(real.value("COMMAND INFO " + r.Full).Elems[0]), facts(ours.value("COMMAND INFO " + r.Full).Elems[0])
 		var differ []string
 		for _, word := range got {
 			if !slices.Contains(want, word) {
@@ -132,7 +133,7 @@ func TestCommandDocsAgreeWithRedis(t *testing.T) {
 		return fields(of[name])
 	}
 	for _, r := range sharedRows(t, real) {
-		want, got := docs(theirs, r.full), docs(all, r.full)
+		want, got := docs(theirs, r.Full), docs(all, r.Full)
 		if got["since"].Str != want["since"].Str && r.Name != "CLIENT|PAUSE" || got["group"].Str != want["group"].Str || got["summary"].Str == "" {
 			t.Errorf("%s: since %q, group %q; Redis has %q, %q", r.Name, got["since"].Str, got["group"].Str, want["since"].Str, want["group"].Str)
 		}
@@ -233,7 +234,7 @@ func TestKeysAgreeWithRedis(t *testing.T) {
 	for _, r := range sharedRows(t, real) {
 		if r.Flags&spec.Container == 0 {
 			n := 0
-			lines = append(lines, strings.ReplaceAll(r.full, "|", " ")+" "+strings.Join(call(usage.Parse(r.Usage), &n), " "))
+			lines = append(lines, strings.ReplaceAll(r.Full, "|", " ")+" "+strings.Join(call(usage.Parse(r.Usage), &n), " "))
 		}
 	}
 	for _, line := range lines {
@@ -252,7 +253,7 @@ func TestCategoriesAgreeWithRedis(t *testing.T) {
 	for _, category := range acl.Categories {
 		want, got := real.value("ACL CAT "+category), ours.value("ACL CAT "+category)
 		for _, r := range rows {
-			is := func(e resp.Value) bool { return e.Str == r.full }
+			is := func(e resp.Value) bool { return e.Str == r.Full }
 			if a, b := slices.ContainsFunc(got.Elems, is), slices.ContainsFunc(want.Elems, is); a != b {
 				t.Errorf("%s is in @%s: %v, in Redis %v", r.Name, category, a, b)
 			}

@@ -18,7 +18,6 @@ import (
 
 var configCode = code{
 	"CONFIG|GET":       upToDate(configGet),
-	"CONFIG|HELP":      helpOf("CONFIG"),
 	"CONFIG|RESETSTAT": afterWrites(configResetStat),
 	"CONFIG|REWRITE":   configRewrite,
 	"CONFIG|SET":       configSet,

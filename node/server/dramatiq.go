@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/server/internal/command"
 )
 
 // dramatiq drops a job's result and its successor if it cannot store them, and does everything else with one script. On a
@@ -24,8 +25,8 @@ const (
 const processIDBytes = 36
 
 // isDispatch reports whether a command has the form of dramatiq's script.
-func isDispatch(r *row, args [][]byte) bool {
-	return len(args) > dispatchArgs && runsLua(r) && string(args[dispatchKeys]) == "1" && len(args[dispatchProcess]) == processIDBytes
+func isDispatch(r *command.Row, args [][]byte) bool {
+	return len(args) > dispatchArgs && r.RunsLua() && string(args[dispatchKeys]) == "1" && len(args[dispatchProcess]) == processIDBytes
 }
 
 // noteDispatch learns from a command for which isDispatch, and returns the arguments with which it is to run.

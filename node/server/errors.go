@@ -1,7 +1,6 @@
 package server
 
 import (
-	"bytes"
 	"fmt"
 	"strings"
 
@@ -32,10 +31,6 @@ var (
 	errUnblockReason = resp.Err("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR")
 	errKillID        = resp.Err("ERR client-id should be greater than 0")
 	errListID        = resp.Err("ERR Invalid client ID")
-	errKeysArguments = resp.Err("ERR Invalid arguments specified for command")
-	errKeysCommand   = resp.Err("ERR Invalid command specified")
-	errKeysCount     = resp.Err("ERR Invalid number of arguments specified for command")
-	errKeysNone      = resp.Err("ERR The command has no key arguments")
 )
 
 func (s *Server) notDone(err error) resp.Value { return reply.NotDone(s.opts.Backend, err) }
@@ -70,40 +65,6 @@ var (
 // errExecBecause is the reply to an EXEC that is refused.
 func errExecBecause(fail resp.Value) resp.Value {
 	return resp.Err(fsm.ExecAbort + strings.TrimPrefix(fail.Str, "ERR "))
-}
-
-func errUnknownCommand(args [][]byte) resp.Value {
-	text := fmt.Sprintf("ERR unknown command '%s'", reply.Shown(args[0], reply.MaxShown))
-	if why := whyAbsent(strings.ToLower(string(reply.Shown(args[0], reply.MaxShown)))); why != "" {
-		return resp.Err(text + ": " + why)
-	}
-	if len(args) == 1 {
-		return resp.Err(text)
-	}
-	var rest strings.Builder
-	for _, arg := range args[1:] {
-		if rest.Len() >= reply.MaxShown {
-			break
-		}
-		fmt.Fprintf(&rest, "'%s' ", reply.Shown(arg, reply.MaxShown-rest.Len()))
-	}
-	return resp.Err(text + ", with args beginning with: " + rest.String())
-}
-
-func errUnknownSubcommand(container string, sub []byte) resp.Value {
-	sub = reply.Shown(sub, reply.MaxShown)
-	if why := whyAbsent(strings.ToLower(container + "|" + string(sub))); why != "" {
-		return resp.Err(fmt.Sprintf("ERR unknown subcommand '%s': %s", sub, why))
-	}
-	return resp.Err(fmt.Sprintf("ERR unknown subcommand '%s'. Try %s HELP.", sub, container))
-}
-
-func errUnknownClassic(name []byte) resp.Value {
-	return resp.Err("Unrecognized command: " + string(bytes.ToUpper(reply.Shown(name, reply.MaxShown))))
-}
-
-func errArity(s *spec.Row) resp.Value {
-	return resp.Err(fmt.Sprintf("ERR wrong number of arguments for '%s' command", s.FullName()))
 }
 
 func errMoved(addr string) resp.Value { return resp.Err("MOVED 0 " + addr) }

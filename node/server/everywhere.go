@@ -21,9 +21,6 @@ import (
 // askTime is how long other members may take. What they know is left out then.
 const askTime = 250 * time.Millisecond
 
-// A localFunc carries out a local command.
-type localFunc = func(s *session, args [][]byte) resp.Value
-
 // everywhere returns a command that runs on all members, and merges their replies. Run may
 // use nothing of the session but its server, and must return the same errors on all nodes.
 func everywhere(run localFunc, merge func(replies []resp.Value) resp.Value) localFunc {
@@ -82,14 +79,11 @@ func (s *Server) Answer(question []byte) ([]byte, error) {
 		v := s.clientCounts()
 		return v.Append(nil, resp.Canonical), nil
 	}
-	r := s.table.find(args[0], false)
-	if r != nil && r.subs != nil && len(args) > 1 {
-		r = r.sub(args[1])
-	}
-	if r == nil || r.run == nil || !slices.Contains(shared, r.full) || !r.ArityOK(len(args)) {
+	r := s.table.Of(args)
+	if r == nil || !slices.Contains(shared, r.Full) || !r.ArityOK(len(args)) {
 		return nil, errors.New("a peer sent a command that it may not run here")
 	}
-	v := r.run(&session{srv: s, link: link{ctx: s.ctx}, origin: origin{proxy: true}}, args)
+	v := s.funcs[r.Index](&session{srv: s, link: link{ctx: s.ctx}, origin: origin{proxy: true}}, args)
 	return v.Append(nil, resp.Canonical), nil
 }
 
@@ -143,7 +137,7 @@ func (s *Server) clientCounts() resp.Value {
 		if b == nil || b.row == nil {
 			continue
 		}
-		w, _ := fsm.WaitOf(b.row.command, b.args)
+		w, _ := fsm.WaitOf(b.row.Command, b.args)
 		for _, key := range w.Keys {
 			name := binary.AppendUvarint(nil, uint64(b.db))
 			digest := resp.Int(int64(xxhash.Sum64(append(name, key...))))

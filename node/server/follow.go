@@ -1,6 +1,9 @@
 package server
 
-import "github.com/trivetdb/trivet/fsm"
+import (
+	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/server/internal/command"
+)
 
 // The states of a link.
 const (
@@ -19,8 +22,8 @@ func (s *Server) SetReadOnly(on bool) { s.readOnly.Store(on) }
 
 // refusesWrites reports whether a command fails because the cluster follows a primary. The state would refuse
 // it too, but a transaction has to fail as a whole, and a blocking command at once.
-func (s *session) refusesWrites(r *row) bool {
-	if !s.srv.readOnly.Load() || r.command == nil || !r.command.Changes() {
+func (s *session) refusesWrites(r *command.Row) bool {
+	if !s.srv.readOnly.Load() || r.Command == nil || !r.Command.Changes() {
 		return false
 	}
 	_, err := s.srv.opts.Backend.CatchUp(s.ctx, true) // another node may have acknowledged a promotion

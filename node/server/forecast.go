@@ -6,6 +6,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/server/internal/budget"
+	"github.com/trivetdb/trivet/node/server/internal/command"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -20,29 +21,9 @@ const (
 	forecastAge = time.Minute
 )
 
-// returnsData reports whether a row's reply may have stored strings of any size.
-func (r *row) returnsData() bool {
-	switch {
-	case r.command == nil:
-		return false
-	case runsLua(r), r.Flags&spec.Read != 0, slices.Contains([]string{"GETSET", "XCLAIM", "XAUTOCLAIM"}, r.Name):
-		return true
-	case r.Flags&spec.Fast != 0 && r.Flags&spec.DenyOOM != 0: // such as INCR
-		return false
-	case r.Flags&spec.ClassicOnly != 0:
-		return true
-	}
-	return slices.ContainsFunc(r.Uses, func(u spec.KeyUse) bool { return u&spec.KeyAccess != 0 })
-}
-
-// fetches is returnsData for a command with these arguments. SET does only with GET.
-func (r *row) fetches(args [][]byte) bool {
-	return r.returns && (r.UseOf == nil || r.UseOf(args)&spec.KeyAccess != 0)
-}
-
 // about returns what sets a command apart in a budget.Question. The key of a queue does, but strings and
 // hashes have a key for each job.
-func (r *row) about(args [][]byte) (script, key []byte) {
+func about(r *command.Row, args [][]byte) (script, key []byte) {
 	c := throttleCommand(r, args)
 	if c.Script == nil && !slices.Contains([]spec.Group{spec.List, spec.SortedSet, spec.Stream, spec.Queue}, r.Group) {
 		return nil, nil
@@ -78,7 +59,7 @@ func (p *pipeline) question(commands int) (q budget.Question) {
 			continue
 		}
 		r := w.rows[at]
-		q.Add(r.Name, func() (script, key []byte) { return r.about(p.rest.From(at - p.done()).First()[w.wrapped[at]:]) })
+		q.Add(r.Name, func() (script, key []byte) { return about(r, p.rest.From(at - p.done()).First()[w.wrapped[at]:]) })
 		if at < p.done()+commands {
 			counted++
 		}
@@ -89,14 +70,14 @@ func (p *pipeline) question(commands int) (q budget.Question) {
 
 func (tx *transaction) question() (q budget.Question) {
 	for _, c := range tx.queue {
-		if c.row.fetches(c.args) {
-			q.Add(c.row.Name, func() (script, key []byte) { return c.row.about(c.args) })
+		if c.row.Fetches(c.args) {
+			q.Add(c.row.Name, func() (script, key []byte) { return about(c.row, c.args) })
 		}
 	}
 	return q
 }
 
 func (b *blocked) question() (q budget.Question) {
-	q.Add(b.row.Name, func() (script, key []byte) { return b.row.about(b.args) })
+	q.Add(b.row.Name, func() (script, key []byte) { return about(b.row, b.args) })
 	return q
 }

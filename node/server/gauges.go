@@ -12,6 +12,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/server/internal/budget"
+	"github.com/trivetdb/trivet/node/server/internal/command"
 	"github.com/trivetdb/trivet/node/server/internal/counters"
 	"github.com/trivetdb/trivet/node/server/internal/netio"
 	"github.com/trivetdb/trivet/node/server/internal/pubsub"
@@ -23,9 +24,9 @@ import (
 type gauges struct {
 	sources sources
 
-	last   atomic.Pointer[row] // the last command; nil for none
-	active atomic.Int64        // when the client last sent something, Unix milliseconds
-	idle   atomic.Int64        // since when the session waits for a command, the same; 0 if it does not, or is a subscriber
+	last   atomic.Pointer[command.Row] // the last command; nil for none
+	active atomic.Int64                // when the client last sent something, Unix milliseconds
+	idle   atomic.Int64                // since when the session waits for a command, the same; 0 if it does not, or is a subscriber
 
 	sub, psub, ssub    atomic.Int64 // subscriptions
 	inTx, monitor      atomic.Bool
@@ -153,7 +154,7 @@ func (s *session) describe() string {
 	now := time.Now()
 	last, proto, g := "NULL", 2, &s.gauges
 	if r := g.last.Load(); r != nil {
-		last = r.full
+		last = r.Full
 	}
 	if s.who.dialect == resp.RESP3 {
 		proto = 3
@@ -185,7 +186,7 @@ func (s *session) waitsFor() string {
 	if b == nil || b.row == nil {
 		return ""
 	}
-	w, _ := fsm.WaitOf(b.row.command, b.args)
+	w, _ := fsm.WaitOf(b.row.Command, b.args)
 	names := make([]string, 0, maxWaitsFor)
 	for _, key := range w.Keys[:min(len(w.Keys), maxWaitsFor)] {
 		names = append(names, url.QueryEscape(string(key[:min(len(key), maxKeyShown)])))

@@ -13,7 +13,6 @@ import (
 var infoCode = code{
 	"INFO":                afterWrites(func(s *session, args [][]byte) resp.Value { return s.srv.info.Info(s.srv.ctx, args, s.insists()) }),
 	"MEMORY|DOCTOR":       func(*session, [][]byte) resp.Value { return info.Doctor() },
-	"MEMORY|HELP":         helpOf("MEMORY"),
 	"MEMORY|MALLOC-STATS": func(*session, [][]byte) resp.Value { return info.MallocStats() },
 	"MEMORY|PURGE":        func(*session, [][]byte) resp.Value { return info.Purge() },
 	"MEMORY|STATS":        afterWrites(func(s *session, _ [][]byte) resp.Value { return s.srv.info.MemoryStats() }),

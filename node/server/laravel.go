@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/server/internal/command"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -14,8 +15,8 @@ import (
 // array, and throws only at one inside it. Redis refuses commands as they are queued, which the state's limits cannot.
 
 // isLaravelPush reports whether a command adds a waiting or delayed job of Laravel.
-func isLaravelPush(r *row, args [][]byte) bool {
-	script := runsLua(r) && (string(args[2]) == "1" || string(args[2]) == "2") // BullMQ's have more keys, which may look alike
+func isLaravelPush(r *command.Row, args [][]byte) bool {
+	script := r.RunsLua() && (string(args[2]) == "1" || string(args[2]) == "2") // BullMQ's have more keys, which may look alike
 	if !script && r.Name != "ZADD" {
 		return false
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/internal/stats"
+	"github.com/trivetdb/trivet/node/server/internal/command"
 	"github.com/trivetdb/trivet/node/server/internal/reply"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -15,7 +16,6 @@ import (
 var latencyCode = code{
 	"LATENCY|DOCTOR":    latencyDoctor,
 	"LATENCY|GRAPH":     latencyGraph,
-	"LATENCY|HELP":      helpOf("LATENCY"),
 	"LATENCY|HISTOGRAM": latencyHistogram,
 	"LATENCY|HISTORY":   latencyHistory,
 	"LATENCY|LATEST":    latencyLatest,
@@ -40,7 +40,7 @@ func (s *Server) Delayed(event string, took time.Duration) {
 
 // delayedCommand is Delayed for a command. EXEC does not count, the commands that it
 // carries out do.
-func (s *Server) delayedCommand(r *row, took time.Duration) {
+func (s *Server) delayedCommand(r *command.Row, took time.Duration) {
 	event := eventCommand
 	if r.Flags&spec.Fast != 0 {
 		event = eventFast
@@ -81,8 +81,8 @@ func latencyReset(s *session, args [][]byte) resp.Value {
 // container stands for its subcommands.
 func latencyHistogram(s *session, args [][]byte) resp.Value {
 	d := resp.Dict()
-	add := func(r *row) {
-		h := r.stats.Times.Load()
+	add := func(r *command.Row) {
+		h := r.Stats.Times.Load()
 		if h == nil || r.Flags&spec.ClassicOnly != 0 {
 			return
 		}
@@ -90,22 +90,22 @@ func latencyHistogram(s *session, args [][]byte) resp.Value {
 		for _, o := range h.Cumulative() {
 			counts.Elems = append(counts.Elems, resp.Int(int64(o.Usec)), resp.Int(int64(o.Count)))
 		}
-		d.Elems = append(d.Elems, resp.Str(r.full), resp.Dict(
+		d.Elems = append(d.Elems, resp.Str(r.Full), resp.Dict(
 			resp.Str("calls"), resp.Int(int64(h.Total())), resp.Str("histogram_usec"), counts))
 	}
 	if len(args) == 2 {
-		for _, r := range s.srv.table.all {
+		for _, r := range s.srv.table.All {
 			add(r)
 		}
 		return d
 	}
 	for _, name := range args[2:] {
-		r := s.srv.table.findPath(name)
+		r := s.srv.table.FindPath(name)
 		if r == nil {
 			continue
 		}
 		add(r)
-		for _, sub := range r.order {
+		for _, sub := range r.Subs {
 			add(sub)
 		}
 	}

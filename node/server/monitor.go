@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/server/internal/command"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -43,7 +44,7 @@ func (m *monitors) remove(s *session) {
 // showMonitors shows monitors a command that is about to run or has just run, unless it is
 // an administrative one. Passwords in it are redacted. Without monitors it costs one atomic
 // load.
-func (s *session) showMonitors(r *row, args [][]byte) {
+func (s *session) showMonitors(r *command.Row, args [][]byte) {
 	m := &s.srv.monitors
 	if m.count.Load() == 0 || r.Flags&spec.Admin != 0 || r.Flags&spec.SkipMonitor != 0 && r.Group != "scripting" {
 		return

@@ -32,10 +32,7 @@ func (s *Server) newOperatorService() *operator.Service {
 // operatorCode returns the commands of package operator, and their siblings that need the table or the other members.
 func operatorCode() code {
 	all := code{
-		"CLUSTER|HELP":  helpOf("CLUSTER"),
-		"RAFT|HELP":     helpOf("RAFT"),
-		"RAFT|HISTORY":  everywhere(raftHistory, historyOfAll),
-		"SENTINEL|HELP": helpOf("SENTINEL"),
+		"RAFT|HISTORY": everywhere(raftHistory, historyOfAll),
 	}
 	for name, run := range operator.Commands() {
 		all[name] = func(s *session, args [][]byte) resp.Value {
@@ -67,7 +64,7 @@ func (c operatorConn) Read(command *fsm.Command, args [][]byte) (resp.Value, err
 }
 
 func (c operatorConn) Permit(name string) resp.Value {
-	return c.s.permit(c.s.srv.table.findPath([]byte(name)), bytes.Split([]byte(name), []byte("|")))
+	return c.s.permit(c.s.srv.table.FindPath([]byte(name)), bytes.Split([]byte(name), []byte("|")))
 }
 
 func (c operatorConn) Send(v resp.Value) error {

@@ -11,6 +11,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/internal/task"
+	"github.com/trivetdb/trivet/node/server/internal/command"
 	"github.com/trivetdb/trivet/node/server/internal/reply"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -158,7 +159,7 @@ func (p *pause) release(b *blocked) {
 
 // holdBack blocks a command during a pause. It returns the arguments, which are copies
 // after a wait. CLIENT UNBLOCK does not end such a wait.
-func (s *session) holdBack(r *row, args [][]byte) ([][]byte, error) {
+func (s *session) holdBack(r *command.Row, args [][]byte) ([][]byte, error) {
 	p := &s.srv.pause
 	if !p.on.Load() || r.Name == "CLIENT|UNPAUSE" {
 		return args, nil
@@ -192,9 +193,9 @@ var scriptReads = fsm.Lookup("SCRIPT|READS")
 // mayReplicate reports whether a pause of writes applies to a command: those that Redis may
 // send to its replicas. A script counts as a write unless it declares that it does not
 // write.
-func (s *session) mayReplicate(r *row, args [][]byte) bool {
+func (s *session) mayReplicate(r *command.Row, args [][]byte) bool {
 	switch {
-	case runsLua(r) && r.Flags&spec.Logged != 0:
+	case r.RunsLua() && r.Flags&spec.Logged != 0:
 		req := fsm.Request{Command: scriptReads, Args: [][]byte{nil, []byte(r.Name), args[1]}}
 		v, err := s.srv.opts.Backend.Read(s.ctx, req, false)
 		return err != nil || v.Int == 0

@@ -9,6 +9,7 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/internal/task"
+	"github.com/trivetdb/trivet/node/server/internal/command"
 )
 
 const (
@@ -39,7 +40,7 @@ type popGate struct {
 
 // takesJob reports whether a blocking command takes a job from a list or a sorted set. The state itself limits those that
 // read a stream or take a lease.
-func takesJob(r *row) bool { return r.Group == spec.List || r.Group == spec.SortedSet }
+func takesJob(r *command.Row) bool { return r.Group == spec.List || r.Group == spec.SortedSet }
 
 // closed reports whether the data are beyond the state's line, or the results of all running jobs would not fit.
 func (g *popGate) closed() bool {

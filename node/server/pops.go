@@ -7,18 +7,19 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/server/internal/command"
 	"github.com/trivetdb/trivet/resp"
 )
 
 // A numbered command pops, and the state keeps what it pops under a number.
 type numbered struct {
-	row    *row
+	row    *command.Row
 	place  int // among the replies
 	number uint64
 }
 
 // popNumber returns the number under which the state is to keep what a command pops; 0 for none.
-func (s *session) popNumber(r *row, args [][]byte) uint64 {
+func (s *session) popNumber(r *command.Row, args [][]byte) uint64 {
 	if !s.tracksPops(r, args) {
 		return 0
 	}
@@ -26,8 +27,8 @@ func (s *session) popNumber(r *row, args [][]byte) uint64 {
 }
 
 // mayPop reports whether a command's reply can carry elements that it has removed.
-func (s *session) mayPop(r *row) bool {
-	return r.Flags&(spec.Write|spec.Logged) != 0 && fsm.Delivers(r.command) && !s.classic
+func (s *session) mayPop(r *command.Row) bool {
+	return r.Flags&(spec.Write|spec.Logged) != 0 && fsm.Delivers(r.Command) && !s.classic
 }
 
 // awaitTracking holds a pop until the node knows whether the cluster's level lets it be tracked.
@@ -40,7 +41,7 @@ func (s *session) awaitTracking() resp.Value {
 }
 
 // tracksPops reports whether the state is to keep what a command pops until the client has it.
-func (s *session) tracksPops(r *row, args [][]byte) bool {
+func (s *session) tracksPops(r *command.Row, args [][]byte) bool {
 	if !s.mayPop(r) || !fsm.FeatureTrackedPops.On(s.srv.opts.Backend.Level()) {
 		return false
 	}

@@ -3,18 +3,15 @@ package server
 import (
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/cost"
-	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/server/internal/command"
 	"github.com/trivetdb/trivet/node/server/internal/pubsub"
 	"github.com/trivetdb/trivet/node/server/internal/reply"
 	"github.com/trivetdb/trivet/node/server/internal/tracking"
 	"github.com/trivetdb/trivet/resp"
 )
-
-const ()
 
 // Subscriptions are known to this node alone. PUBLISH and SPUBLISH are not here: they go
 // through the log, and each node delivers to its own subscribers; see Deliver.
@@ -26,7 +23,6 @@ var pubsubCode = code{
 	"PUNSUBSCRIBE":         unsubscribe(pubsub.Pattern, "punsubscribe"),
 	"SUNSUBSCRIBE":         unsubscribe(pubsub.ShardChannel, "sunsubscribe"),
 	"PUBSUB|CHANNELS":      everywhere(listChannels(pubsub.Channel), union),
-	"PUBSUB|HELP":          helpOf("PUBSUB"),
 	"PUBSUB|NUMPAT":        everywhere(listPatterns, count),
 	"PUBSUB|NUMSUB":        everywhere(numSub(pubsub.Channel), sums),
 	"PUBSUB|SHARDCHANNELS": everywhere(listChannels(pubsub.ShardChannel), union),
@@ -46,16 +42,6 @@ func (f *feeds) any() bool { return f.subs.count(pubsub.Channel)+f.subs.count(pu
 
 // fed reports whether the client gets messages or invalidations.
 func (f *feeds) fed() bool { return f.tracking.On || f.any() }
-
-// beginsSubscription reports whether a command is SUBSCRIBE or one of its variants.
-func (r *row) beginsSubscription() bool {
-	return r.Flags&spec.PubSub != 0 && strings.HasSuffix(r.Name, "SUBSCRIBE") && !r.endsSubscription()
-}
-
-// endsSubscription is the same for UNSUBSCRIBE.
-func (r *row) endsSubscription() bool {
-	return r.Flags&spec.PubSub != 0 && strings.HasSuffix(r.Name, "UNSUBSCRIBE")
-}
 
 // subscriptions are a session's own list of them.
 type subscriptions struct {
@@ -102,7 +88,7 @@ func (s *session) listens() bool { return s.who.dialect != resp.RESP3 && s.feeds
 
 // receivers is the reply to PUBLISH or SPUBLISH. It counts this node's subscribers only: the
 // others get the message when their nodes apply it.
-func (s *Server) receivers(r *row, args [][]byte) int64 {
+func (s *Server) receivers(r *command.Row, args [][]byte) int64 {
 	return s.hub.Receivers(len(r.Row.Keys.Of(len(args))) > 0, string(args[1]))
 }
 
@@ -205,11 +191,6 @@ func numSub(k pubsub.Kind) func(*session, [][]byte) resp.Value {
 		}
 		return counts
 	}
-}
-
-func upperText(b []byte) string {
-	var buf [maxName]byte
-	return string(upper(&buf, b))
 }
 
 // Deliver gives published messages to this node's subscribers. The node calls it in the

@@ -13,7 +13,6 @@ import (
 )
 
 var queueCode = code{
-	"QUEUE|HELP":    helpOf("QUEUE"),
 	"QUEUE|HISTORY": queueHistory,
 	"QUEUE|INFO":    queueInfo,
 	"QUEUE|LIST":    queueList,
@@ -138,8 +137,8 @@ func (s *Server) keepHistory() {
 	defer ticker.Stop()
 	for now := time.Now(); ; {
 		times := new(stats.Counts)
-		for _, r := range s.table.all {
-			if h := r.stats.Times.Load(); h != nil {
+		for _, r := range s.table.All {
+			if h := r.Stats.Times.Load(); h != nil {
 				times.Add(h)
 			}
 		}

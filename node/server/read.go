@@ -7,8 +7,8 @@ import (
 	"runtime"
 
 	"github.com/trivetdb/trivet/fsm"
-	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/server/internal/budget"
+	"github.com/trivetdb/trivet/node/server/internal/command"
 	"github.com/trivetdb/trivet/node/server/internal/netio"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -38,10 +38,6 @@ func (s slots) enter(ctx context.Context) bool {
 
 func (s slots) leave() { <-s }
 
-// heavy reports whether a read may take long or have a large reply: any that is not flagged
-// fast. A fast one gets a slot only if its reply turns out to be large.
-func (r *row) heavy() bool { return r.Flags&spec.Fast == 0 }
-
 // reads are what a session keeps between reads.
 type reads struct {
 	slot    bool        // it has a slot, until the reply is queued
@@ -65,9 +61,9 @@ const (
 
 // read answers a command from the node's state. If the reply needs more memory than the client has, it is
 // dropped, and the read is repeated once it is the client's turn.
-func (s *session) read(r *row, args [][]byte) (resp.Value, error) {
+func (s *session) read(r *command.Row, args [][]byte) (resp.Value, error) {
 	s.showMonitors(r, args)
-	if !r.heavy() {
+	if !r.Heavy() {
 		if v, err := s.readUpTo(lightRead, r, args); err != nil || !tooLarge(v) {
 			return v, err
 		}
@@ -100,7 +96,7 @@ func (s *session) read(r *row, args [][]byte) (resp.Value, error) {
 
 // readLong answers a read that may need as much as any request. So it first waits for more than the limit on
 // all clients' memory, which one at a time can have.
-func (s *session) readLong(r *row, args [][]byte, limit int) (resp.Value, error) {
+func (s *session) readLong(r *command.Row, args [][]byte, limit int) (resp.Value, error) {
 	if err := s.take(budget.Expected, 2*limit); err != nil {
 		return resp.Nil, err
 	}
@@ -130,9 +126,9 @@ func (s *session) keepRead(v *resp.Value, size readSize) bool {
 }
 
 // readUpTo answers a read of at most that size.
-func (s *session) readUpTo(size readSize, r *row, args [][]byte) (resp.Value, error) {
+func (s *session) readUpTo(size readSize, r *command.Row, args [][]byte) (resp.Value, error) {
 	s.reads.lookups, s.reads.dropped = fsm.Lookups{}, 0
-	req := fsm.Request{Command: r.command, Args: args, DB: s.who.db, Lookups: &s.reads.lookups, Scratch: &s.reads.scratch, Modest: size < longRead}
+	req := fsm.Request{Command: r.Command, Args: args, DB: s.who.db, Lookups: &s.reads.lookups, Scratch: &s.reads.scratch, Modest: size < longRead}
 	req.WorkLimit, req.Peers = s.srv.settings.Load().WorkLimit(s.who.user), cap(s.srv.reads)
 	switch size {
 	case lightRead:
@@ -148,7 +144,7 @@ func (s *session) readUpTo(size readSize, r *row, args [][]byte) (resp.Value, er
 	}
 	var v resp.Value
 	var err error
-	if runsLua(r) {
+	if r.RunsLua() {
 		v, err = s.readLua(r, req)
 	} else {
 		keys := s.reads.ahead.keys(s.reader, s.pipelined)

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/server/internal/command"
 )
 
 const removedLine = "-MASTERDOWN This node was removed from the cluster: use another node. Restart this one to rejoin.\r\n"
@@ -89,8 +90,8 @@ func TestQuarantine(t *testing.T) {
 // command is among it by accident.
 func TestRowsOfRemovedNode(t *testing.T) {
 	var got []string
-	for _, r := range newTable().all {
-		if !r.members && r.Flags&spec.Container == 0 && !strings.HasSuffix(r.Name, "|HELP") {
+	for _, r := range command.NewTable().All {
+		if !r.MembersOnly && r.Flags&spec.Container == 0 && !strings.HasSuffix(r.Name, "|HELP") {
 			got = append(got, r.Name)
 		}
 	}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/cost"
-	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/node/server/internal/budget"
 	"github.com/trivetdb/trivet/resp"
@@ -41,11 +40,6 @@ type replyTurn struct {
 	since     time.Time // they have waited; zero if they have not
 	needs     fsm.Postponement
 	crowded   int // how often the replies to others were in its way
-}
-
-// outlastsClient reports whether a command is worth running for a client that has left: it may store a job.
-func (r *row) outlastsClient() bool {
-	return r.Flags&(spec.DenyOOM|spec.PubSub) != 0 || r.command != nil && runsLua(r)
 }
 
 // await waits for the turn, and sets the terms on which the group is sent. The error ends the session.

@@ -10,6 +10,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/internal/backend"
 	"github.com/trivetdb/trivet/node/server/internal/classic"
+	"github.com/trivetdb/trivet/node/server/internal/command"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -25,13 +26,13 @@ func (s *session) nextCommand() error {
 	args, err := s.reader.ReadCommand()
 	switch {
 	case err == resp.ErrSkip:
-		return s.refuse(s.srv.table.unknown, s.holds.refusal)
+		return s.refuse(s.srv.table.Unknown, s.holds.refusal)
 	case err != nil:
 		return err
 	}
 	r, fail := s.resolve(args)
 	switch {
-	case r == s.srv.table.unknown && isHTTP(args[0]):
+	case r == s.srv.table.Unknown && isHTTP(args[0]):
 		s.srv.log.Warn("closed a connection that speaks HTTP; this is the Redis port, so point HTTP clients at the --http port", "client", s.conn.RemoteAddr())
 		return errHTTP
 	case fail.IsError():
@@ -49,7 +50,7 @@ func (s *session) nextClassic() error {
 	}
 	request, args, fail := classic.Parse(v)
 	if fail.IsError() {
-		return s.refuse(s.srv.table.unknown, fail)
+		return s.refuse(s.srv.table.Unknown, fail)
 	}
 	r, fail := s.resolve(args)
 	if fail.IsError() {
@@ -70,40 +71,40 @@ func isHTTP(name []byte) bool {
 
 // resolve finds the row of a command, and makes all checks that need only the row, the
 // user and the session's state. If it refuses the command, r is the row to count that for.
-func (s *session) resolve(args [][]byte) (r *row, fail resp.Value) {
+func (s *session) resolve(args [][]byte) (r *command.Row, fail resp.Value) {
 	t := s.srv.table
 	switch r = s.gauges.last.Load(); {
 	case s.simple:
-		r = t.findSimple(args[0])
-	case r == nil || s.classic || r.parent != nil || r.Name != string(args[0]): // clients often repeat a command
-		r = t.find(args[0], s.classic)
+		r = t.FindSimple(args[0])
+	case r == nil || s.classic || r.Parent != nil || r.Name != string(args[0]): // clients often repeat a command
+		r = t.Find(args[0], s.classic)
 	}
 	switch {
 	case r == nil && s.classic:
-		return t.unknown, errUnknownClassic(args[0])
+		return t.Unknown, command.ErrUnknownClassic(args[0])
 	case r == nil:
-		return t.unknown, errUnknownCommand(args)
+		return t.Unknown, command.ErrUnknown(args)
 	case r.Flags&spec.Container != 0 && len(args) > 1:
-		sub := r.sub(args[1])
+		sub := r.Sub(args[1])
 		if sub == nil {
-			return t.unknown, errUnknownSubcommand(r.Name, args[1])
+			return t.Unknown, command.ErrUnknownSubcommand(r.Name, args[1])
 		}
 		r = sub
 	}
 	if r.Feature != nil {
 		if fail := s.early(r, args); fail.IsError() {
-			return t.unknown, fail
+			return t.Unknown, fail
 		}
 	}
 	switch {
 	case !r.ArityOK(len(args)):
-		return r, errArity(r.Row)
+		return r, r.ErrArity()
 	case !s.who.authed && r.Flags&spec.NoAuth == 0 && !s.admit():
 		return r, errNoAuth
-	case r.members && s.srv.removed.Load():
+	case r.MembersOnly && s.srv.removed.Load():
 		s.end.leaving.Store(true)
 		return r, errRemoved
-	case r.members && s.srv.quarantined.Load():
+	case r.MembersOnly && s.srv.quarantined.Load():
 		s.end.leaving.Store(true)
 		return r, errDiverged
 	}
@@ -130,7 +131,7 @@ func (s *session) resolve(args [][]byte) (r *row, fail resp.Value) {
 
 // early refuses a command that not all nodes know yet. A node that has just started does not know
 // the cluster's level, and first waits for its state.
-func (s *session) early(r *row, args [][]byte) resp.Value {
+func (s *session) early(r *command.Row, args [][]byte) resp.Value {
 	if r.Feature.On(s.srv.opts.Backend.Level()) {
 		return resp.Nil
 	}
@@ -142,15 +143,15 @@ func (s *session) early(r *row, args [][]byte) resp.Value {
 	case backend.Reached(s.ctx, s.srv.opts.Backend, r.Feature.Level()):
 		return resp.Nil
 	case sub:
-		return errUnknownSubcommand(container, args[1])
+		return command.ErrUnknownSubcommand(container, args[1])
 	}
-	return errUnknownCommand(args)
+	return command.ErrUnknown(args)
 }
 
 // refuse answers a request that is not carried out. Replies to earlier writes go first. In a
 // transaction it makes EXEC fail, as in Redis.
-func (s *session) refuse(r *row, fail resp.Value) error {
-	if s.tx.failed = s.tx.open; r == s.srv.table.exec {
+func (s *session) refuse(r *command.Row, fail resp.Value) error {
+	if s.tx.failed = s.tx.open; r == s.srv.table.Exec {
 		s.tx.end()
 		s.updateGauges()
 		fail = errExecBecause(fail)
@@ -158,7 +159,7 @@ func (s *session) refuse(r *row, fail resp.Value) error {
 	if err := s.submit(); err != nil {
 		return err
 	}
-	r.stats.Rejected.Add(1)
+	r.Stats.Rejected.Add(1)
 	s.endCaching(r)
 	return s.reply(fail)
 }
@@ -167,7 +168,7 @@ func (s *session) refuse(r *row, fail resp.Value) error {
 // which arguments of a classic client are encoded values. Writes join the group at hand and
 // are answered later. All else first submits that group, so the client's commands take effect
 // in the order in which it sent them.
-func (s *session) dispatch(r *row, args [][]byte, typed []bool) error {
+func (s *session) dispatch(r *command.Row, args [][]byte, typed []bool) error {
 	s.comeIn()
 	s.call.kept, s.call.waited = nil, 0
 	args, err := s.holdBack(r, args)
@@ -188,7 +189,7 @@ func (s *session) dispatch(r *row, args [][]byte, typed []bool) error {
 	}
 	to := routeOf(r.Flags, s.redirected())
 	switch {
-	case (to == toLog || to == toState) && fsm.Waits(r.command, args):
+	case (to == toLog || to == toState) && fsm.Waits(r.Command, args):
 		to = toQueue
 	case to == toLog:
 		return s.write(r, args, typed)
@@ -203,7 +204,7 @@ func (s *session) dispatch(r *row, args [][]byte, typed []bool) error {
 		switch {
 		case err != nil || addr != "":
 			return s.finish(r, args, start, errMoved(addr), err)
-		case !fsm.Waits(r.command, args): // this node was elected meanwhile
+		case !fsm.Waits(r.Command, args): // this node was elected meanwhile
 			return s.write(r, args, typed)
 		}
 		to = toQueue
@@ -225,11 +226,11 @@ func (s *session) dispatch(r *row, args [][]byte, typed []bool) error {
 }
 
 // runLocal carries out a command that needs the session or the node.
-func (s *session) runLocal(r *row, args [][]byte) (resp.Value, error) {
+func (s *session) runLocal(r *command.Row, args [][]byte) (resp.Value, error) {
 	if s.feeds.fed() { // what earlier writes send it comes before the reply
 		s.awaitWrites(s.who.linearizable)
 	}
-	v := r.run(s, args)
+	v := s.local(r, args)
 	if s.call.kept != nil {
 		args = s.call.kept
 	}
@@ -253,7 +254,7 @@ func (c *currentCall) keep(args [][]byte) [][]byte {
 
 // finish counts a command that was carried out, and answers it. An error other than
 // ErrNoLeader ends the session without a reply.
-func (s *session) finish(r *row, args [][]byte, start time.Time, v resp.Value, err error) error {
+func (s *session) finish(r *command.Row, args [][]byte, start time.Time, v resp.Value, err error) error {
 	switch {
 	case errors.Is(err, ErrNoLeader):
 		v = s.srv.notDone(err)

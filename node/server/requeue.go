@@ -7,12 +7,13 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/server/internal/command"
 )
 
 // The dashboards of Sidekiq and RQ retry a job by removing it, and adding it in a later request. That one has the job's
 // only copy, so it counts as a worker's.
 
-func removesMembers(r *row) bool {
+func removesMembers(r *command.Row) bool {
 	return r.Group == spec.SortedSet && r.Flags&(spec.Write|spec.DenyOOM) == spec.Write
 }
 
@@ -22,11 +23,11 @@ type sidekiqRequeue struct {
 	pushed bool
 }
 
-func (q *sidekiqRequeue) includes(r *row) bool {
+func (q *sidekiqRequeue) includes(r *command.Row) bool {
 	return q.steps > 0 && (!q.pushed || r.Role == spec.AddsScored)
 }
 
-func (q *sidekiqRequeue) note(r *row, args [][]byte) {
+func (q *sidekiqRequeue) note(r *command.Row, args [][]byte) {
 	if q.steps > 0 {
 		q.steps, q.pushed = q.steps-1, q.pushed || r.Pushes
 	}
@@ -47,7 +48,7 @@ func (q *rqRequeues) slot(id []byte) (*atomic.Uint64, uint64) {
 	return &q[hash%uint64(len(q))], hash
 }
 
-func (q *rqRequeues) note(r *row, args [][]byte) {
+func (q *rqRequeues) note(r *command.Row, args [][]byte) {
 	if r.Name == "ZREM" && starts(args[1], "rq:") && !starts(args[1], "rq:wip:") && !starts(args[1], "rq:executions:") {
 		slot, hash := q.slot(args[2])
 		slot.Store(hash)
@@ -55,7 +56,7 @@ func (q *rqRequeues) note(r *row, args [][]byte) {
 }
 
 // includes reports whether a command saves such a job, or one that has run before. Any node can tell the latter.
-func (q *rqRequeues) includes(r *row, args [][]byte) bool {
+func (q *rqRequeues) includes(r *command.Row, args [][]byte) bool {
 	id, ok := bytes.CutPrefix(storedKey(r, args), []byte("rq:job:"))
 	if !ok {
 		return false
@@ -69,6 +70,6 @@ func (q *rqRequeues) includes(r *row, args [][]byte) bool {
 	return slot.Load() == hash
 }
 
-func (c *sender) requeues(r *row, args [][]byte) bool {
+func (c *sender) requeues(r *command.Row, args [][]byte) bool {
 	return c.sidekiq.includes(r) || r.Group == spec.Hash && c.srv.rqRequeues.includes(r, args)
 }

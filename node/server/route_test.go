@@ -3,6 +3,8 @@ package server
 import (
 	"strings"
 	"testing"
+
+	"github.com/trivetdb/trivet/fsm/spec"
 )
 
 // TestLeaderAware checks which commands make a follower redirect a connection, in each mode.
@@ -48,4 +50,21 @@ func TestNotLeaderAwareAfterRefusal(t *testing.T) {
 	f.node.set(func() { f.node.follows, f.node.noLeader = true, false })
 	w.ask("SET k v", "+OK\r\n")
 	dial(t, f.classic).ask("+SET k v", ":1\r\n")
+}
+
+func TestRouteOf(t *testing.T) {
+	for _, c := range []struct {
+		flags spec.Flag
+		away  bool
+		want  route
+	}{
+		{spec.Local, false, toNode}, {spec.Local, true, toNode},
+		{spec.Read | spec.Fast, false, toState}, {spec.Read, true, toState},
+		{spec.Write, false, toLog}, {spec.Write | spec.DenyOOM, true, toOther},
+		{spec.Logged | spec.MovableKeys, true, toOther}, {spec.Logged | spec.PubSub, true, toLog},
+	} {
+		if got := routeOf(c.flags, c.away); got != c.want {
+			t.Errorf("routeOf(%v, %v) = %v", c.flags.Names(), c.away, got)
+		}
+	}
 }

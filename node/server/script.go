@@ -11,6 +11,7 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/server/internal/command"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -18,9 +19,7 @@ import (
 // package fsm.
 var scriptCode = code{
 	"SCRIPT|DEBUG":   scriptDebug,
-	"SCRIPT|HELP":    helpOf("SCRIPT"),
 	"SCRIPT|KILL":    killOf(false),
-	"FUNCTION|HELP":  helpOf("FUNCTION"),
 	"FUNCTION|KILL":  killOf(true),
 	"FUNCTION|STATS": functionStats,
 }
@@ -81,11 +80,8 @@ type luaRun struct {
 	killed   atomic.Bool
 }
 
-// runsLua reports whether a command is one of the EVAL or FCALL family.
-func runsLua(r *row) bool { return r.Group == "scripting" && r.Flags&spec.SkipMonitor != 0 }
-
 // start adds a run.
-func (l *luaRuns) start(r *row, args [][]byte) *luaRun {
+func (l *luaRuns) start(r *command.Row, args [][]byte) *luaRun {
 	run := &luaRun{function: r.Name == "FCALL_RO", args: args, began: time.Now()}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -150,7 +146,7 @@ func (l *luaRuns) oldest() resp.Value {
 
 // readLua is ask for a script or a function. It ends when that is killed, or when the
 // client disconnects.
-func (s *session) readLua(r *row, req fsm.Request) (resp.Value, error) {
+func (s *session) readLua(r *command.Row, req fsm.Request) (resp.Value, error) {
 	run := s.srv.lua.start(r, req.Args)
 	defer s.srv.lua.end(run)
 	req.Stop = func() bool { return run.killed.Load() || s.ctx.Err() != nil }

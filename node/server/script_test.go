@@ -91,7 +91,7 @@ func TestFunctionStats(t *testing.T) {
 	if got := brief(me.value("FUNCTION STATS")); got != "*4 $running_script $-1"+rest {
 		t.Errorf("got %s", got)
 	}
-	run := f.lua.start(f.table.find([]byte("FCALL_RO"), false), [][]byte{[]byte("FCALL_RO"), []byte("loop"), []byte("0")})
+	run := f.lua.start(f.table.Find([]byte("FCALL_RO"), false), [][]byte{[]byte("FCALL_RO"), []byte("loop"), []byte("0")})
 	got := brief(me.value("FUNCTION STATS"))
 	if !strings.HasPrefix(got, "*4 $running_script *6 $name $loop $command *3 $FCALL_RO $loop $0 $duration_ms :") || !strings.HasSuffix(got, rest) {
 		t.Errorf("got %s", got)

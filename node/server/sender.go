@@ -6,6 +6,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/server/internal/command"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -78,10 +79,10 @@ func (c *sender) leave() {
 }
 
 // note learns from a command of the group or transaction at hand.
-func (c *sender) note(r *row, args [][]byte) {
-	if r.takes && starts(args[1], "huey.redis.") && c.canBorrow() { // a consumer that polls
+func (c *sender) note(r *command.Row, args [][]byte) {
+	if r.TakesJob && starts(args[1], "huey.redis.") && c.canBorrow() { // a consumer that polls
 		c.becomeWorker()
-	} else if r.takes {
+	} else if r.TakesJob {
 		c.takes()
 	}
 	if key := storedKey(r, args); key != nil {
@@ -93,18 +94,18 @@ func (c *sender) note(r *row, args [][]byte) {
 		c.sidekiq.note(r, args)
 		c.srv.rqRequeues.note(r, args)
 	}
-	if r.Group == spec.Scripting && runsLua(r) {
+	if r.Group == spec.Scripting && r.RunsLua() {
 		c.noteScript(args)
 	}
 }
 
 // noteBlocking learns from a command that may wait.
-func (c *sender) noteBlocking(r *row, args [][]byte) {
+func (c *sender) noteBlocking(r *command.Row, args [][]byte) {
 	switch {
 	case awaitsResult(r, args):
 	case takesJob(r):
 		c.becomeWorker()
-	case r.takes:
+	case r.TakesJob:
 		c.takes()
 	}
 }
@@ -118,7 +119,7 @@ func (c *sender) noteTransaction(queue []queued) {
 }
 
 // signs reports whether a command has a worker's sign, and if so notes the client's host.
-func (c *sender) signs(r *row, args [][]byte) bool {
+func (c *sender) signs(r *command.Row, args [][]byte) bool {
 	if c.pops || !hasSign(r, args, c.srv.judgesSenders) && !c.requeues(r, args) || !c.canBorrow() {
 		return false
 	}
@@ -146,17 +147,17 @@ func (s *Server) limitsQueues() bool { return fsm.QueueLimitsOf(s.settings.Load(
 func (s *Server) judgesSenders() bool { return s.limitsQueues() || s.scarce() }
 
 // mayPush reports whether a command could add a job.
-func mayPush(r *row) bool {
-	return r.command != nil && (fsm.Enqueues(r.command) || r.Role == spec.AddsScored || runsLua(r))
+func mayPush(r *command.Row) bool {
+	return r.Command != nil && (fsm.Enqueues(r.Command) || r.Role == spec.AddsScored || r.RunsLua())
 }
 
 // replaces reports whether a command is a SET of a key that exists. That may be a worker's record of its job.
-func (c *sender) replaces(ctx context.Context, db int, r *row, args [][]byte) bool {
+func (c *sender) replaces(ctx context.Context, db int, r *command.Row, args [][]byte) bool {
 	return r.Role == spec.SetsString && localData{ctx, c.srv.opts.Backend, db}.hasAny(args[1])
 }
 
 // caches reports whether a command, sent alone, looks like an entry of a cache and not like a result or a lock.
 // It must not borrow, or an application on a worker's host would take the space and stop the worker.
-func caches(r *row, args [][]byte) bool {
+func caches(r *command.Row, args [][]byte) bool {
 	return r.Group == spec.String && (r.Role != spec.SetsString || !slices.ContainsFunc(args[3:], func(arg []byte) bool { return resp.Is(arg, "NX") }))
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/trivetdb/trivet/node/memory"
 	"github.com/trivetdb/trivet/node/queues"
 	"github.com/trivetdb/trivet/node/server/internal/budget"
+	"github.com/trivetdb/trivet/node/server/internal/command"
 	"github.com/trivetdb/trivet/node/server/internal/counters"
 	"github.com/trivetdb/trivet/node/server/internal/delivery"
 	"github.com/trivetdb/trivet/node/server/internal/info"
@@ -97,7 +98,8 @@ type Server struct {
 	opts     Options
 	settings atomic.Pointer[fsm.Settings] // of the cluster; never nil
 	limits   limits
-	table    *table
+	table    *command.Table
+	funcs    []localFunc // see bind
 	users    userTable
 	log      *slog.Logger
 	ctx      context.Context // ends when the remaining connections are cut off
@@ -171,7 +173,7 @@ func New(opts Options) *Server {
 	}
 	s := &Server{
 		opts:      opts,
-		table:     newTable(),
+		table:     command.NewTable(),
 		log:       opts.Log,
 		usage:     budget.New(crowd.pressure),
 		crowd:     crowd,
@@ -192,10 +194,11 @@ func New(opts Options) *Server {
 	s.Configure(&fsm.Settings{})
 	s.conns.lastID.Store(opts.FirstID)
 	s.counts.Started = time.Now()
-	for _, r := range s.table.all {
-		s.counts.ByCommand = append(s.counts.ByCommand, &r.stats)
+	for _, r := range s.table.All {
+		s.counts.ByCommand = append(s.counts.ByCommand, &r.Stats)
 	}
 	s.info = s.newReporter()
+	s.funcs = s.bind()
 	if opts.Registerer != nil {
 		s.info.Register(opts.Registerer)
 	}

@@ -202,7 +202,7 @@ func (s *session) run() {
 	s.end.over.Store(true)
 	var broken resp.ProtocolError
 	if errors.As(err, &broken) {
-		if err = s.refuse(s.srv.table.unknown, resp.Err(broken.Text)); err == nil {
+		if err = s.refuse(s.srv.table.Unknown, resp.Err(broken.Text)); err == nil {
 			err = errQuit
 		}
 	}

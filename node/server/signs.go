@@ -9,6 +9,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/queues"
+	"github.com/trivetdb/trivet/node/server/internal/command"
 )
 
 // Libraries put a job back on a connection that never pops, and producers may share its host. But what they send gives
@@ -18,7 +19,7 @@ import (
 const signBytes = 16 << 10
 
 // hasSign reports whether a command is one that only workers send. Scarce reports whether it is worth reading a job.
-func hasSign(r *row, args [][]byte, scarce func() bool) bool {
+func hasSign(r *command.Row, args [][]byte, scarce func() bool) bool {
 	switch {
 	case len(args) < 3:
 	case isWorkersKey(storedKey(r, args)):
@@ -31,7 +32,7 @@ func hasSign(r *row, args [][]byte, scarce func() bool) bool {
 		return string(name) == "retry" || string(name) == "dead"
 	case r.Name == "LREM": // SAQ's retry
 		return starts(args[1], "saq:") && ends(args[1], ":active")
-	case runsLua(r): // BullMQ's scripts that take, renew or finish a job have the first key, and SAQ's scheduler the last
+	case r.RunsLua(): // BullMQ's scripts that take, renew or finish a job have the first key, and SAQ's scheduler the last
 		keys, _ := strconv.Atoi(string(args[2]))
 		for _, key := range args[3:][:min(max(keys, 0), len(args)-3)] {
 			if ends(key, ":stalled") || isWorkersKey(key) || starts(key, "saq:") && ends(key, ":schedule") {
@@ -47,7 +48,7 @@ func hasSign(r *row, args [][]byte, scarce func() bool) bool {
 var dramatiqResult = regexp.MustCompile(`^([0-9a-f]{32}$|dramatiq-results:)`)
 
 // awaitsResult recognises the pops with which producers wait for a result of dramatiq or huey, or for Celery's control replies.
-func awaitsResult(r *row, args [][]byte) bool {
+func awaitsResult(r *command.Row, args [][]byte) bool {
 	return len(args) > 2 && (r.Name == "BRPOPLPUSH" && bytes.Equal(args[1], args[2]) && dramatiqResult.Match(args[1]) ||
 		starts(args[1], "huey.notify.") || ends(args[1], ".reply.celery.pidbox"))
 }
@@ -70,7 +71,7 @@ func ends(key []byte, text string) bool {
 }
 
 // storedKey returns the key that a command may add data to, or nil.
-func storedKey(r *row, args [][]byte) []byte {
+func storedKey(r *command.Row, args [][]byte) []byte {
 	if r.Flags&spec.DenyOOM == 0 || r.Group == spec.Generic || r.Keys.First != 1 || len(args) < 3 {
 		return nil
 	}
@@ -176,7 +177,7 @@ func pausesQueue(args [][]byte) bool {
 
 // showsSign reports whether note would take a command for a worker's, and learns nothing. The row may be nil, and the
 // arguments incomplete.
-func (c *sender) showsSign(r *row, args [][]byte) bool {
+func (c *sender) showsSign(r *command.Row, args [][]byte) bool {
 	if r == nil {
 		return false
 	}
@@ -198,7 +199,7 @@ func isPoolsKey(key []byte, args [][]byte) bool {
 }
 
 // isReturned recognises a job that Sidekiq retries or puts back when it stops, one that a Celery task or beat sends, and taskiq's retry.
-func isReturned(r *row, job []byte) bool {
+func isReturned(r *command.Row, job []byte) bool {
 	if starts(job, `{"task_id":`) || job[0] != '{' { // taskiq also has binary formats
 		return bytes.Contains(job[:min(len(job), 32)], []byte("task_id")) && isTaskiqReturn(job)
 	}

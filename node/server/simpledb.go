@@ -9,6 +9,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/internal/backend"
 	"github.com/trivetdb/trivet/node/server/internal/classic"
+	"github.com/trivetdb/trivet/node/server/internal/command"
 	"github.com/trivetdb/trivet/node/server/internal/reply"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -31,7 +32,7 @@ func (s *session) nextSimple() error {
 	if err != nil {
 		return err
 	}
-	unknown := s.srv.table.unknown
+	unknown := s.srv.table.Unknown
 	request, fail := classic.ParseSimple(v)
 	switch {
 	case fail.IsError():
@@ -39,7 +40,7 @@ func (s *session) nextSimple() error {
 	case !backend.Reached(s.ctx, s.srv.opts.Backend, fsm.FeatureSimpledb.Level()):
 		return s.refuse(unknown, errSimpleLevel)
 	}
-	r := s.srv.table.findSimple([]byte(request[0].Str))
+	r := s.srv.table.FindSimple([]byte(request[0].Str))
 	if r == nil || request[0].Kind != resp.Bulk {
 		return s.refuse(unknown, classic.ErrUnknownSimple(request[0]))
 	}
@@ -83,7 +84,7 @@ func (s *session) writeSimple(db int, group *fsm.Group) (replies []resp.Value, i
 }
 
 // readSimple is read for a client of simpledb. There a read of a missing key may create it.
-func (s *session) readSimple(r *row, args [][]byte) (v resp.Value, err error) {
+func (s *session) readSimple(r *command.Row, args [][]byte) (v resp.Value, err error) {
 	err = s.patiently(func() (err error) {
 		v, err = s.read(r, args)
 		return err
@@ -98,7 +99,7 @@ var simpleMake = fsm.Lookup(spec.SimpleName("MAKE"))
 
 // makeMissed creates the keys that a read has missed, with an empty value, as simpledb does.
 // It does not for a user with limited rights, who perhaps may only read.
-func (s *session) makeMissed(r *row, args [][]byte) error {
+func (s *session) makeMissed(r *command.Row, args [][]byte) error {
 	if s.reads.lookups.Misses == 0 || s.grants.user != nil {
 		return nil
 	}
@@ -143,8 +144,8 @@ func simpleQuit(s *session, _ [][]byte) resp.Value {
 // simpleShutdown stops the node if the user may run SHUTDOWN. In any case it closes the
 // connection.
 func simpleShutdown(s *session, args [][]byte) resp.Value {
-	if stop := s.srv.table.redis["SHUTDOWN"]; s.who.authed && !s.permit(stop, args).IsError() {
-		stop.run(s, args)
+	if stop := s.srv.table.FindPath([]byte("SHUTDOWN")); s.who.authed && !s.permit(stop, args).IsError() {
+		s.local(stop, args)
 	}
 	return simpleQuit(s, args)
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/internal/stats"
+	"github.com/trivetdb/trivet/node/server/internal/command"
 	"github.com/trivetdb/trivet/node/server/internal/reply"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -14,7 +15,6 @@ import (
 // SLOWLOG shows what was slow for clients of this node. It is kept in memory.
 var slowlogCode = code{
 	"SLOWLOG|GET":   slowlogGet,
-	"SLOWLOG|HELP":  helpOf("SLOWLOG"),
 	"SLOWLOG|LEN":   slowlogLen,
 	"SLOWLOG|RESET": slowlogReset,
 }
@@ -24,7 +24,7 @@ var slowlogCode = code{
 // The time is that from reading the command to its reply, so that of a write includes its
 // way through the log. What a client waited for on purpose, as in BRPOP or WAIT, does not
 // count.
-func (s *session) logSlow(r *row, took time.Duration, args [][]byte) {
+func (s *session) logSlow(r *command.Row, took time.Duration, args [][]byte) {
 	s.srv.delayedCommand(r, took)
 	if s.srv.isSlow(r, took) {
 		s.addSlow(r, took, args, 0)
@@ -52,7 +52,7 @@ func (tx *transaction) logSlow(s *session, took time.Duration) {
 	var first *queued
 	count := 0
 	for i := range tx.queue {
-		if q := &tx.queue[i]; q.row.command != nil {
+		if q := &tx.queue[i]; q.row.Command != nil {
 			if count++; first == nil {
 				first = q
 			}
@@ -69,18 +69,18 @@ func (tx *transaction) logSlow(s *session, took time.Duration) {
 
 // isSlow reports whether a command belongs into SLOWLOG. A negative threshold turns the log
 // off, 0 logs everything.
-func (s *Server) isSlow(r *row, took time.Duration) bool {
+func (s *Server) isSlow(r *command.Row, took time.Duration) bool {
 	least := s.limits.slowerThan.Load()
 	return least >= 0 && took.Microseconds() >= least && r.Flags&spec.SkipSlowlog == 0
 }
 
 // addSlow logs a command and the number of others that went through the log with it.
-func (s *session) addSlow(r *row, took time.Duration, args [][]byte, more int) {
+func (s *session) addSlow(r *command.Row, took time.Duration, args [][]byte, more int) {
 	c := stats.SlowCommand{
 		At: time.Now(), Took: took, Command: r.FullName(), Keys: len(r.KeysOf(args)), More: more, Args: stats.SlowArgs(r.Redacted(args), more),
 		Addr: s.address(), Name: s.who.name, User: s.who.user,
 	}
-	r.stats.AddSlow(took)
+	r.Stats.AddSlow(took)
 	s.srv.slowLog.Add(c, s.srv.limits.slowMaxLen.Load())
 	if s.srv.opts.OnSlow != nil {
 		s.srv.opts.OnSlow(c)

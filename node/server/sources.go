@@ -4,6 +4,8 @@ import (
 	"net/url"
 	"strings"
 	"sync/atomic"
+
+	"github.com/trivetdb/trivet/node/server/internal/command"
 )
 
 // sources are the keys that a client has lately taken jobs from. CLIENT LIST shows them, which is the only trace of the
@@ -14,7 +16,7 @@ type sources struct {
 	keys atomic.Pointer[string]
 }
 
-func (s *sources) note(r *row, args [][]byte) {
+func (s *sources) note(r *command.Row, args [][]byte) {
 	const most = 1 << 10 // bytes
 	size := 0
 	for _, arg := range args {

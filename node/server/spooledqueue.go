@@ -66,9 +66,9 @@ func (q *spooledQueue) restore(s *session) (resp.Value, error) {
 		return resp.Nil, s.srv.spoolFault(err)
 	}
 	for i, c := range queue {
-		r := s.srv.table.find(c.args[0], false)
+		r := s.srv.table.Find(c.args[0], false)
 		if r.Flags&spec.Container != 0 && len(c.args) > 1 {
-			r = r.sub(c.args[1])
+			r = r.Sub(c.args[1])
 		}
 		queue[i].row = r
 	}

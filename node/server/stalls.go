@@ -84,5 +84,5 @@ func (w *stallWatch) checkMemory() {
 func losesNothing(se *session) bool {
 	_, unread := se.out.Stalled()
 	last := se.gauges.last.Load()
-	return unread && last != nil && (last.Flags&spec.Read != 0 || last.command != nil && last.command.Pops && se.out.Marked())
+	return unread && last != nil && (last.Flags&spec.Read != 0 || last.Command != nil && last.Command.Pops && se.out.Marked())
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/node/server/internal/budget"
+	"github.com/trivetdb/trivet/node/server/internal/command"
 	"github.com/trivetdb/trivet/node/server/internal/throttle"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -26,9 +27,9 @@ const (
 
 var errThrottled = spec.ErrorID("throttled").Reply()
 
-func throttleCommand(r *row, args [][]byte) throttle.Command {
+func throttleCommand(r *command.Row, args [][]byte) throttle.Command {
 	c := throttle.Command{Name: r.Name, Args: args[1:]}
-	if runsLua(r) {
+	if r.RunsLua() {
 		c.Script = args[1]
 	}
 	if keys := r.KeysOf(args); len(keys) > 0 {
@@ -78,7 +79,7 @@ func (s *session) delayRefusal() time.Duration {
 
 // readThrottled answers a heavy read, for a session that has waited for its slot: others like it
 // may have ended at a limit meanwhile.
-func (s *session) readThrottled(size readSize, r *row, args [][]byte) (v resp.Value, err error) {
+func (s *session) readThrottled(size readSize, r *command.Row, args [][]byte) (v resp.Value, err error) {
 	identify := func() throttle.Request { return s.identify(s.who.db, r.Name, throttleCommand(r, args)) }
 	ran := s.srv.throttled(r.Name, identify, func() (overran, known bool) {
 		v, err = s.readUpTo(size, r, args)
@@ -100,10 +101,10 @@ func (tx *transaction) proposeOnce(s *session, db int, group *fsm.Group) (replie
 		}
 		return s.identify(db, "EXEC", commands...)
 	}
-	lua := slices.ContainsFunc(tx.queue, func(q queued) bool { return runsLua(q.row) })
+	lua := slices.ContainsFunc(tx.queue, func(q queued) bool { return q.row.RunsLua() })
 	group.Yields = group.Atomic
-	turn := replyTurn{pops: len(tx.pops) > 0 || slices.ContainsFunc(tx.queue, func(q queued) bool { return q.row.fetches(q.args) }), firm: !group.Atomic}
-	turn.onlyTakes = !slices.ContainsFunc(tx.queue, func(q queued) bool { return q.row.outlastsClient() })
+	turn := replyTurn{pops: len(tx.pops) > 0 || slices.ContainsFunc(tx.queue, func(q queued) bool { return q.row.Fetches(q.args) }), firm: !group.Atomic}
+	turn.onlyTakes = !slices.ContainsFunc(tx.queue, func(q queued) bool { return q.row.OutlastsClient() })
 	for len(replies) == 0 && err == nil {
 		if err := turn.await(s, group, tx.question); err != nil {
 			return nil, 0, err
@@ -178,7 +179,7 @@ func (p *pipeline) propose() error {
 // advance deals with the next suspect, or with the commands before it.
 func (p *pipeline) advance() error {
 	t := &p.s.srv.throttle
-	if t.Idle() || !slices.ContainsFunc(p.s.writes.rows[p.done():], func(r *row) bool { return t.Watches(r.Name) }) {
+	if t.Idle() || !slices.ContainsFunc(p.s.writes.rows[p.done():], func(r *command.Row) bool { return t.Watches(r.Name) }) {
 		return p.proposeAll(p.rest)
 	}
 	switch n := slices.IndexFunc(p.identify()[p.done():], t.Suspects); {

@@ -8,6 +8,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/internal/pressure"
+	"github.com/trivetdb/trivet/node/server/internal/command"
 	"github.com/trivetdb/trivet/node/server/internal/tracking"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -97,8 +98,8 @@ func (s *session) trackRead(req *fsm.Request) {
 
 // trackLogged has the keys tracked that a command is about to read in the log: a script, or a
 // read in a transaction. The caller must follow up with awaitInvalidations.
-func (s *session) trackLogged(r *row, args [][]byte) {
-	if s.feeds.tracking.Wants() && (runsLua(r) || r.Flags&spec.Read != 0) {
+func (s *session) trackLogged(r *command.Row, args [][]byte) {
+	if s.feeds.tracking.Wants() && (r.RunsLua() || r.Flags&spec.Read != 0) {
 		s.srv.tracked.Expect(&s.feeds.tracking, fsm.Fingerprint(args))
 	}
 }
@@ -136,7 +137,7 @@ func clientCaching(s *session, args [][]byte) resp.Value {
 
 // endCaching is called after each command, even a refused one: CLIENT CACHING holds for the next
 // command other than CLIENT, or for a whole transaction.
-func (s *session) endCaching(r *row) {
+func (s *session) endCaching(r *command.Row) {
 	t := &s.feeds.tracking
 	if t.Caching && !s.tx.open && (r == nil || !strings.HasPrefix(r.Name, "CLIENT|")) {
 		t.Caching = false

@@ -10,6 +10,7 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/server/internal/command"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -61,7 +62,7 @@ func (tx *transaction) end() {
 }
 
 type queued struct {
-	row   *row
+	row   *command.Row
 	args  [][]byte
 	typed []bool
 }
@@ -137,10 +138,10 @@ func watch(s *session, args [][]byte) resp.Value {
 }
 
 // enqueue adds a command to the open transaction.
-func (s *session) enqueue(r *row, args [][]byte, typed []bool) error {
+func (s *session) enqueue(r *command.Row, args [][]byte, typed []bool) error {
 	v := resp.Status("QUEUED")
 	switch {
-	case r.Flags&spec.NoMulti != 0, r.beginsSubscription(): // no subscription can begin in the middle of a log entry
+	case r.Flags&spec.NoMulti != 0, r.BeginsSubscription(): // no subscription can begin in the middle of a log entry
 		v = errNotInMulti
 	case r.Flags&spec.DenyOOM != 0 && s.srv.limited() && s.srv.full(s.ctx):
 		v = errOOM
@@ -232,7 +233,7 @@ func execTransaction(s *session, _ [][]byte) resp.Value {
 		tx.answer(s, []resp.Value{resp.Int(0)}, []int{0}, replies, time.Since(began))
 		return resp.List(replies...)
 	}
-	s.end.changing.Store(slices.ContainsFunc(tx.queue, func(q queued) bool { return changesUsers(q.row.command) }))
+	s.end.changing.Store(slices.ContainsFunc(tx.queue, func(q queued) bool { return q.row.ChangesUsers }))
 	defer s.end.changing.Store(false)
 	s.holdPushes() // until EXEC is answered; see finish
 	got, index, err := tx.propose(s, db, &group)
@@ -259,7 +260,7 @@ func (tx *transaction) unsubscribe(s *session, at []int, replies []resp.Value) {
 	for i, q := range tx.queue {
 		if at[i] == afterGroup {
 			s.awaitWrites(false)
-			replies[i] = q.row.run(s, q.args)
+			replies[i] = s.local(q.row, q.args)
 		}
 	}
 }
@@ -328,7 +329,7 @@ func (tx *transaction) encodedBytes() (n int) {
 func (tx *transaction) shareArgs(group *fsm.Group, at []int) {
 	place := 0
 	for i, q := range tx.queue {
-		if at[i] >= 0 && !changesUsers(q.row.command) {
+		if at[i] >= 0 && !q.row.ChangesUsers {
 			group, place = group.From(at[i]-place), at[i]
 			sent := group.First()
 			copy(q.args[1:], sent[len(sent)-len(q.args)+1:])
@@ -361,21 +362,21 @@ func (tx *transaction) build(s *session, group *fsm.Group, db int, replies []res
 			continue
 		}
 		s.showMonitors(q.row, q.args)
-		if q.row.endsSubscription() {
+		if q.row.EndsSubscription() {
 			at[i] = afterGroup
 			continue
 		}
-		if q.row.command == nil {
-			replies[i] = q.row.run(s, q.args)
+		if q.row.Command == nil {
+			replies[i] = s.local(q.row, q.args)
 			continue
 		}
 		if s.who.db != db {
 			db = s.who.db
 			group.Add(txSelect, [][]byte{nil, strconv.AppendInt(nil, int64(db), 10)}, nil)
 		}
-		c, args, typed := q.row.command, q.args, q.typed
-		if q.row.special {
-			if users == nil && changesUsers(c) {
+		c, args, typed := q.row.Command, q.args, q.typed
+		if q.row.Special {
+			if users == nil && q.row.ChangesUsers {
 				users = s.srv.users.get()
 			}
 			if c, args, replies[i] = s.outgoing(q.row, args, &users); replies[i].IsError() {

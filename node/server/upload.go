@@ -25,7 +25,7 @@ const signArgs = 32
 func (u *upload) rank(s *session, args [][]byte) {
 	u.s, u.part = s, budget.Quarter
 	switch {
-	case s.sender.pops || s.tx.signed || len(args) > 0 && s.sender.showsSign(s.srv.table.find(args[0], false), args):
+	case s.sender.pops || s.tx.signed || len(args) > 0 && s.sender.showsSign(s.srv.table.Find(args[0], false), args):
 		u.part = budget.Whole
 	case s.sender.besideWorker():
 		u.part = budget.Half

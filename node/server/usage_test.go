@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/server/internal/command"
 	"github.com/trivetdb/trivet/node/server/internal/usage"
 )
 
@@ -94,7 +95,7 @@ var looser = map[string]string{
 }
 
 func TestUsagesFitTheirRows(t *testing.T) {
-	for _, r := range newTable().all {
+	for _, r := range command.NewTable().All {
 		args := usage.Parse(r.Usage)
 		if got := notation(args); got != r.Usage {
 			t.Errorf("%s: %q is read as %q", r.Name, r.Usage, got)

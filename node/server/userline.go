@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/acl"
+	"github.com/trivetdb/trivet/node/server/internal/command"
 )
 
 // A UserLine is what a file says of a user.
@@ -21,7 +22,7 @@ type UserLine struct {
 // alone. The error lists all faults, and contains no password.
 func ParseUsers(text string) (users []UserLine, err error) {
 	var faults []error
-	names := vocabulary{newTable()}
+	names := vocabulary{command.NewTable()}
 	number := 0
 	for line := range strings.Lines(text) {
 		number++

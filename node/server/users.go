@@ -8,6 +8,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/server/internal/command"
 	"github.com/trivetdb/trivet/node/server/internal/pubsub"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -251,10 +252,10 @@ func (s *session) trust(authed bool) {
 
 // A vocabulary has the commands that rules may name. Aliases have no permissions of their
 // own.
-type vocabulary struct{ *table }
+type vocabulary struct{ *command.Table }
 
-func (v vocabulary) row(name string) *row {
-	r := v.findPath([]byte(name))
+func (v vocabulary) row(name string) *command.Row {
+	r := v.FindPath([]byte(name))
 	if r == nil || r.Permission() != r.Row {
 		return nil
 	}
@@ -262,7 +263,7 @@ func (v vocabulary) row(name string) *row {
 }
 
 // Has implements acl.Names.
-func (v vocabulary) Has(name string) bool { return v.row(name) != nil || isAbsent(name) }
+func (v vocabulary) Has(name string) bool { return v.row(name) != nil || command.IsAbsent(name) }
 
 // Container implements acl.Names.
 func (v vocabulary) Container(name string) bool {
@@ -273,8 +274,8 @@ func (v vocabulary) Container(name string) bool {
 // checkUsers returns the arguments of a command that changes users as they go into the log:
 // with hashes instead of passwords. It refuses rules that this node does not know. Users
 // are those that the command will find; checkUsers applies the command to them.
-func (s *Server) checkUsers(r *row, args [][]byte, users **acl.Users) ([][]byte, resp.Value) {
-	if r.command != setUser {
+func (s *Server) checkUsers(r *command.Row, args [][]byte, users **acl.Users) ([][]byte, resp.Value) {
+	if r.Name != "ACL|SETUSER" {
 		for _, arg := range args[2:] {
 			if name := string(arg); name != acl.Default && (*users).Get(name) != nil {
 				*users = (*users).Without(name)

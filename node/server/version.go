@@ -1,12 +1,12 @@
 package server
 
-import "github.com/trivetdb/trivet/fsm"
-
-// The versions of Redis whose behaviour clients can rely on.
-const (
-	newestRedis = "8.8.0" // from level 4 on
-	olderRedis  = "7.2.4"
+import (
+	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/server/internal/command"
 )
+
+// olderRedis is the version of Redis whose behaviour clients can rely on below level 4.
+const olderRedis = "7.2.4"
 
 // redisVersion returns the version that HELLO and INFO report. Client libraries decide by it which
 // commands and options they send, so it follows the cluster's level and not this node's release.
@@ -15,7 +15,7 @@ func (s *Server) redisVersion() string {
 	case s.opts.RedisVersion != "":
 		return s.opts.RedisVersion
 	case fsm.FeatureRedis8Version.On(s.opts.LikelyLevel()):
-		return newestRedis
+		return command.NewestRedis
 	}
 	return olderRedis
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/server/internal/budget"
+	"github.com/trivetdb/trivet/node/server/internal/command"
 	"github.com/trivetdb/trivet/node/server/internal/netio"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -33,11 +34,11 @@ func recycleGroup(g *fsm.Group) {
 // writes are the commands that were read and not submitted yet. They go into the log as one
 // group, with nothing in between. Only the session's goroutine uses them.
 type writes struct {
-	group    *fsm.Group // nil for none
-	rows     []*row     // of the commands in group
-	name     []byte     // of the first command, as the client sent it
-	wrapped  []uint8    // for each row, the arguments that precede its own; see outgoing and fsm.PopArgs
-	fetching []int      // the places in rows of the commands whose replies may be large
+	group    *fsm.Group     // nil for none
+	rows     []*command.Row // of the commands in group
+	name     []byte         // of the first command, as the client sent it
+	wrapped  []uint8        // for each row, the arguments that precede its own; see outgoing and fsm.PopArgs
+	fetching []int          // the places in rows of the commands whose replies may be large
 	began    time.Time
 	lua      bool // there is a script among them
 	users    bool // there is a change of users among them
@@ -63,13 +64,13 @@ func (w *writes) shrink() {
 }
 
 // write adds a command to the group at hand. Its reply comes with submit.
-func (s *session) write(r *row, args [][]byte, typed []bool) error {
+func (s *session) write(r *command.Row, args [][]byte, typed []bool) error {
 	if s.endsWithHeldPush() {
 		if err := s.submit(); err != nil {
 			return err
 		}
 	}
-	if s.sender.note(r, args); r.takes {
+	if s.sender.note(r, args); r.TakesJob {
 		s.gauges.sources.note(r, args)
 	}
 	s.showMonitors(r, args)
@@ -77,9 +78,9 @@ func (s *session) write(r *row, args [][]byte, typed []bool) error {
 	if isDispatch(r, args) && s.sender.canBorrow() {
 		args = s.sender.noteDispatch(args, localData{s.ctx, s.srv.opts.Backend, s.who.db})
 	}
-	c, name, sent, number := r.command, args[0], len(args), s.popNumber(r, args)
-	fetches, cached := r.fetches(args), caches(r, args)
-	if r.special {
+	c, name, sent, number := r.Command, args[0], len(args), s.popNumber(r, args)
+	fetches, cached := r.Fetches(args), caches(r, args)
+	if r.Special {
 		var fail resp.Value
 		var err error
 		if c, args, fail, err = s.prepare(r, args); err != nil || fail.IsError() {
@@ -89,14 +90,14 @@ func (s *session) write(r *row, args [][]byte, typed []bool) error {
 	}
 	w := &s.writes
 	wrapped := 0
-	if c != r.command {
+	if c != r.Command {
 		wrapped = len(args) - sent
 	}
 	if number != 0 {
 		wrapped += fsm.PopArgs
 		w.pops = append(w.pops, numbered{r, len(w.rows), number})
 	}
-	w.users, w.caches = w.users || changesUsers(c), cached
+	w.users, w.caches = w.users || r.ChangesUsers, cached
 	if w.group == nil {
 		w.group = groups.Get().(*fsm.Group)
 		w.began = s.who.now()
@@ -116,7 +117,7 @@ func (s *session) write(r *row, args [][]byte, typed []bool) error {
 		}
 		w.receivers[len(w.rows)] = s.srv.receivers(r, args)
 	}
-	if runsLua(r) {
+	if r.RunsLua() {
 		w.lua, w.actions = true, appendJobAction(w.actions, len(w.rows), args[len(args)-sent:])
 	}
 	w.rows, w.wrapped = append(w.rows, r), append(w.wrapped, uint8(wrapped))
@@ -162,7 +163,7 @@ func (s *session) submit() error {
 	group.Yields = true
 	w.sent = pipeline{s: s, whole: group, rest: group, wait: spaceWait{waited: min(w.burst.waited, maxSpaceWait-spacePoll)}}
 	w.sent.turn = replyTurn{
-		pops: len(w.pops) > 0, onlyTakes: len(w.fetching) > 0 && !slices.ContainsFunc(w.rows, (*row).outlastsClient),
+		pops: len(w.pops) > 0, onlyTakes: len(w.fetching) > 0 && !slices.ContainsFunc(w.rows, (*command.Row).OutlastsClient),
 		firm: s.feeds.tracking.On && len(w.rows) > 1, // see pipeline.propose
 	}
 	for w.sent.answered < len(w.rows) {
@@ -235,7 +236,7 @@ func (s *session) replyToWrites(first, end int, replies []resp.Value, err error,
 			s.logJobAction(w.actions[0], v)
 			w.actions = w.actions[1:]
 		}
-		r.stats.Answered(v)
+		r.Stats.Answered(v)
 		if err := s.reply(v); err != nil {
 			return err
 		}

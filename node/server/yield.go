@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/server/internal/command"
 )
 
 // maxPushed is the longest name of a key that a session remembers, in bytes.
@@ -18,21 +19,21 @@ type lastPush struct {
 }
 
 // note remembers a write.
-func (p *lastPush) note(r *row, args [][]byte) {
-	if r.brings && len(args[r.Keys.First]) <= maxPushed {
+func (p *lastPush) note(r *command.Row, args [][]byte) {
+	if r.Brings && len(args[r.Keys.First]) <= maxPushed {
 		p.key = append(p.key[:0], args[r.Keys.First]...)
 	}
 	p.mayMove = p.mayMove || r.Group == spec.List && r.Flags&spec.DenyOOM != 0
 }
 
 // pending reports whether a command may have to yield.
-func (p *lastPush) pending(r *row) bool {
-	return (p.mayMove || len(p.key) > 0) && !r.brings && r.command != nil
+func (p *lastPush) pending(r *command.Row) bool {
+	return (p.mayMove || len(p.key) > 0) && !r.Brings && r.Command != nil
 }
 
 // yieldToWaiters is called before a client uses keys after a push: clients that waited there get the
 // elements first, as if the push had handed them over. A write in the same group as the push does not yield.
-func (s *session) yieldToWaiters(r *row, args [][]byte) error {
+func (s *session) yieldToWaiters(r *command.Row, args [][]byte) error {
 	p := &s.writes.pushed
 	if r.Flags&spec.Write != 0 && s.writes.group != nil {
 		return nil

@@ -69,6 +69,7 @@ var arrows = append(machineArrows, []arrow{
 	{[]string{"node/server/internal/netio"}, []string{front + "budget", "resp"}},
 	{[]string{front + "counters"}, []string{"node/internal/stats", "resp"}},
 	{[]string{front + "reply"}, []string{"node/internal/backend", "fsm", "resp"}},
+	{[]string{front + "command"}, []string{front + "counters", front + "reply", front + "usage", "fsm", "fsm/acl", "fsm/cost", "fsm/spec", "resp"}},
 	{[]string{front + "operator"}, []string{front + "counters", front + "reply", "node/internal/backend", "node/internal/pressure", "fsm", "fsm/acl", "fsm/cost", "fsm/num", "fsm/spec", "resp"}},
 	{[]string{front + "info"}, []string{front + "budget", front + "counters", front + "reply", "node/internal/backend", "node/internal/pressure", "node/internal/task", "node/memory", "node/internal/tick",
 		"node/server/internal/pubsub", "node/internal/stats", "node/server/internal/tracking", "fsm", "fsm/acl", "resp"}},

@@ -1,4 +1,4 @@
-package server
+package command
 
 import (
 	"slices"
@@ -32,8 +32,8 @@ const noModules = "trivet does not support modules"
 // absentModules are the prefixes of the commands of the modules that Redis bundles, as in json.set.
 var absentModules = []string{"_ft", "bf", "cf", "cms", "ft", "json", "search", "tdigest", "timeseries", "topk", "ts"}
 
-// isAbsent reports whether a lower-case name is a command that only Redis has.
-func isAbsent(name string) bool { return whyAbsent(name) != "" }
+// IsAbsent reports whether a lower-case name is a command that only Redis has.
+func IsAbsent(name string) bool { return whyAbsent(name) != "" }
 
 // whyAbsent explains such a command, and returns "" for any other name.
 func whyAbsent(name string) string {

@@ -1,45 +1,46 @@
-package server
+package command
 
 import (
 	"slices"
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm"
-	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/server/internal/reply"
 	"github.com/trivetdb/trivet/node/server/internal/usage"
 	"github.com/trivetdb/trivet/resp"
 )
 
-// commandCode has COMMAND, by which client libraries learn where a command's keys are. All of
-// it comes from the rows of package spec.
-var commandCode = code{
-	"COMMAND":                 commandAll,
-	"COMMAND|COUNT":           commandCount,
-	"COMMAND|DOCS":            commandDocs,
-	"COMMAND|GETKEYS":         commandGetKeys,
-	"COMMAND|GETKEYSANDFLAGS": commandGetKeysAndFlags,
-	"COMMAND|HELP":            helpOf("COMMAND"),
-	"COMMAND|INFO":            commandInfo,
-	"COMMAND|LIST":            commandList,
-	"MODULE|HELP":             helpOf("MODULE"),
-	"MODULE|LIST":             moduleList,
+// Commands returns the functions of COMMAND, by which client libraries learn where a command's keys are, and
+// those of each HELP that package fsm does not have.
+func (t *Table) Commands() map[string]func(args [][]byte) resp.Value {
+	all := map[string]func([][]byte) resp.Value{
+		"COMMAND":                 t.commandAll,
+		"COMMAND|COUNT":           t.commandCount,
+		"COMMAND|DOCS":            t.commandDocs,
+		"COMMAND|GETKEYS":         t.commandGetKeys,
+		"COMMAND|GETKEYSANDFLAGS": t.commandGetKeysAndFlags,
+		"COMMAND|INFO":            t.commandInfo,
+		"COMMAND|LIST":            t.commandList,
+		"MODULE|LIST":             func([][]byte) resp.Value { return resp.List() },
+	}
+	for _, r := range t.All {
+		if r.Command == nil && r.Parent != nil && strings.HasSuffix(r.Name, "|HELP") {
+			all[r.Name] = r.Parent.help
+		}
+	}
+	return all
 }
 
-func moduleList(*session, [][]byte) resp.Value { return resp.List() }
-
-// categories returns the ACL categories, in Redis's order. A container without a function of its own
-// has @slow only, as in Redis.
-func (r *row) categories() []string {
-	if r.Flags&spec.Container != 0 && r.run == nil {
-		return []string{"@slow"}
+// help lists a container's subcommands.
+func (r *Row) help([][]byte) resp.Value {
+	lines := []resp.Value{resp.Status(r.Name + " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:")}
+	for _, sub := range r.Subs {
+		_, name, _ := strings.Cut(sub.Name, "|")
+		lines = append(lines, resp.Status(strings.TrimSpace(name+" "+sub.Usage)), resp.Status("    "+sub.Summary))
 	}
-	c := r.ACLCategories()
-	slices.SortFunc(c, func(a, b string) int {
-		return slices.Index(acl.Categories, a[1:]) - slices.Index(acl.Categories, b[1:])
-	})
-	return slices.Compact(c)
+	return resp.List(lines...)
 }
 
 func statuses(names []string) resp.Value {
@@ -51,18 +52,18 @@ func statuses(names []string) resp.Value {
 }
 
 // describe returns the row as COMMAND INFO shows it.
-func (r *row) describe() resp.Value {
+func (r *Row) describe() resp.Value {
 	subs := resp.List()
-	for _, sub := range r.order {
+	for _, sub := range r.Subs {
 		subs.Elems = append(subs.Elems, sub.describe())
 	}
-	if len(r.order) == 0 {
+	if len(r.Subs) == 0 {
 		subs.Kind = resp.Set // as in Redis
 	}
 	tips := resp.Strs(r.Tips.Names()...)
 	tips.Kind = resp.Set
 	return resp.List(
-		resp.Str(r.full),
+		resp.Str(r.Full),
 		resp.Int(int64(r.Arity)),
 		statuses(r.Shown().Names()),
 		resp.Int(int64(r.Keys.First)), resp.Int(int64(r.Keys.Last)), resp.Int(int64(r.Keys.Step)),
@@ -73,26 +74,26 @@ func (r *row) describe() resp.Value {
 	)
 }
 
-func commandAll(s *session, _ [][]byte) resp.Value {
+func (t *Table) commandAll(_ [][]byte) resp.Value {
 	list := resp.List()
-	for _, r := range s.srv.table.sorted {
+	for _, r := range t.sorted {
 		list.Elems = append(list.Elems, r.describe())
 	}
 	return list
 }
 
 // commandCount counts no subcommands, as in Redis.
-func commandCount(s *session, _ [][]byte) resp.Value {
-	return resp.Int(int64(len(s.srv.table.sorted)))
+func (t *Table) commandCount(_ [][]byte) resp.Value {
+	return resp.Int(int64(len(t.sorted)))
 }
 
-func commandInfo(s *session, args [][]byte) resp.Value {
+func (t *Table) commandInfo(args [][]byte) resp.Value {
 	if len(args) == 2 {
-		return commandAll(s, args)
+		return t.commandAll(args)
 	}
 	list := resp.List()
 	for _, name := range args[2:] {
-		if r := s.srv.table.findPath(name); r != nil {
+		if r := t.FindPath(name); r != nil {
 			list.Elems = append(list.Elems, r.describe())
 		} else {
 			list.Elems = append(list.Elems, resp.Nil)
@@ -102,7 +103,7 @@ func commandInfo(s *session, args [][]byte) resp.Value {
 }
 
 // docs returns the row as COMMAND DOCS shows it.
-func (r *row) docs() resp.Value {
+func (r *Row) docs() resp.Value {
 	d := resp.Dict(
 		resp.Str("summary"), resp.Str(r.Summary),
 		resp.Str("since"), resp.Str(r.Since),
@@ -117,55 +118,55 @@ func (r *row) docs() resp.Value {
 		usage.NumberKeys(args, len(r.KeySpecs()))
 		d.Elems = append(d.Elems, resp.Str("arguments"), usage.Describe(args))
 	}
-	if len(r.order) > 0 {
+	if len(r.Subs) > 0 {
 		subs := resp.Dict()
-		for _, sub := range r.order {
-			subs.Elems = append(subs.Elems, resp.Str(sub.full), sub.docs())
+		for _, sub := range r.Subs {
+			subs.Elems = append(subs.Elems, resp.Str(sub.Full), sub.docs())
 		}
 		d.Elems = append(d.Elems, resp.Str("subcommands"), subs)
 	}
 	return d
 }
 
-func commandDocs(s *session, args [][]byte) resp.Value {
-	rows := s.srv.table.sorted
+func (t *Table) commandDocs(args [][]byte) resp.Value {
+	rows := t.sorted
 	if len(args) > 2 {
 		rows = nil
 		for _, name := range args[2:] {
-			if r := s.srv.table.findPath(name); r != nil && !slices.Contains(rows, r) {
+			if r := t.FindPath(name); r != nil && !slices.Contains(rows, r) {
 				rows = append(rows, r)
 			}
 		}
 	}
 	d := resp.Dict()
 	for _, r := range rows {
-		d.Elems = append(d.Elems, resp.Str(r.full), r.docs())
+		d.Elems = append(d.Elems, resp.Str(r.Full), r.docs())
 	}
 	return d
 }
 
-func commandList(s *session, args [][]byte) resp.Value {
-	want := func(*row) bool { return true }
+func (t *Table) commandList(args [][]byte) resp.Value {
+	want := func(*Row) bool { return true }
 	names := fsm.NewMatcher(cost.Limit)
 	switch {
 	case len(args) == 2:
 	case len(args) != 5 || !resp.Is(args[2], "FILTERBY"):
-		return errSyntax
+		return reply.Syntax
 	case resp.Is(args[3], "MODULE"):
-		want = func(*row) bool { return false }
+		want = func(*Row) bool { return false }
 	case resp.Is(args[3], "ACLCAT"):
 		category := "@" + strings.ToLower(string(args[4]))
-		want = func(r *row) bool { return slices.Contains(r.categories(), category) }
+		want = func(r *Row) bool { return slices.Contains(r.categories(), category) }
 	case resp.Is(args[3], "PATTERN"):
 		pattern := strings.ToLower(string(args[4]))
-		want = func(r *row) bool { return names.Match(pattern, r.full) }
+		want = func(r *Row) bool { return names.Match(pattern, r.Full) }
 	default:
-		return errSyntax
+		return reply.Syntax
 	}
 	list := resp.List()
-	for _, r := range s.srv.table.all {
+	for _, r := range t.All {
 		if r.Flags&spec.ClassicOnly == 0 && want(r) {
-			list.Elems = append(list.Elems, resp.Str(r.full))
+			list.Elems = append(list.Elems, resp.Str(r.Full))
 		}
 	}
 	if fail := names.Err(); fail.IsError() {
@@ -174,20 +175,8 @@ func commandList(s *session, args [][]byte) resp.Value {
 	return list
 }
 
-// ofMembers reports whether only a member of the cluster answers a row. All nodes answer
-// what is about the connection or the node itself.
-func (r *row) ofMembers() bool {
-	switch {
-	case r.command != nil, r.Flags&spec.PubSub != 0, r.Group == spec.Transactions:
-		return true
-	case r.Flags&spec.Container != 0:
-		return false
-	}
-	return r.Flags&spec.Stale == 0 || r.Members
-}
-
 // keySpecs returns where the keys are in a command's arguments, in the form of Redis 7.
-func (r *row) keySpecs() resp.Value {
+func (r *Row) keySpecs() resp.Value {
 	specs := resp.Value{Kind: resp.Set}
 	for _, k := range r.KeySpecs() {
 		specs.Elems = append(specs.Elems, resp.Dict(
@@ -223,22 +212,19 @@ func searchStep(kind string, spec ...resp.Value) resp.Value {
 	return resp.Dict(resp.Str("type"), resp.Str(kind), resp.Str("spec"), resp.Dict(spec...))
 }
 
-func commandGetKeys(s *session, args [][]byte) resp.Value {
-	return s.srv.table.keysIn(args[2:], func(key string, _ spec.KeyUse) resp.Value { return resp.Str(key) })
+func (t *Table) commandGetKeys(args [][]byte) resp.Value {
+	return t.keysIn(args[2:], func(key string, _ spec.KeyUse) resp.Value { return resp.Str(key) })
 }
 
-func commandGetKeysAndFlags(s *session, args [][]byte) resp.Value {
-	return s.srv.table.keysIn(args[2:], func(key string, use spec.KeyUse) resp.Value {
+func (t *Table) commandGetKeysAndFlags(args [][]byte) resp.Value {
+	return t.keysIn(args[2:], func(key string, use spec.KeyUse) resp.Value {
 		return resp.List(resp.Str(key), statuses(use.Names()))
 	})
 }
 
 // keysIn lists the keys in a whole command. Show makes the reply of each.
-func (t *table) keysIn(args [][]byte, show func(key string, use spec.KeyUse) resp.Value) resp.Value {
-	r := t.find(args[0], false)
-	if r != nil && r.Flags&spec.Container != 0 && len(args) > 1 {
-		r = r.sub(args[1])
-	}
+func (t *Table) keysIn(args [][]byte, show func(key string, use spec.KeyUse) resp.Value) resp.Value {
+	r := t.Of(args)
 	switch {
 	case r == nil:
 		return errKeysCommand

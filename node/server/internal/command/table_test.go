@@ -1,4 +1,4 @@
-package server
+package command
 
 import (
 	"bytes"
@@ -9,40 +9,23 @@ import (
 )
 
 func TestTable(t *testing.T) {
-	for _, r := range newTable().all {
+	for _, r := range NewTable().All {
 		if len(r.Name) > maxName {
 			t.Errorf("%s: its name is longer than %d bytes", r.Name, maxName)
 		}
-		runs := r.run != nil || r.command != nil || len(r.order) > 0
-		if local := r.Flags&spec.Local != 0; !runs || local == (r.command != nil) && r.Flags&spec.Container == 0 {
+		runs := r.Runs() || len(r.Subs) > 0
+		if local := r.Flags&spec.Local != 0; !runs || local == (r.Command != nil) && r.Flags&spec.Container == 0 {
 			t.Errorf("%s: nothing answers it, or two do", r.Name)
 		}
 	}
 }
 
-func TestRouteOf(t *testing.T) {
-	for _, c := range []struct {
-		flags spec.Flag
-		away  bool
-		want  route
-	}{
-		{spec.Local, false, toNode}, {spec.Local, true, toNode},
-		{spec.Read | spec.Fast, false, toState}, {spec.Read, true, toState},
-		{spec.Write, false, toLog}, {spec.Write | spec.DenyOOM, true, toOther},
-		{spec.Logged | spec.MovableKeys, true, toOther}, {spec.Logged | spec.PubSub, true, toLog},
-	} {
-		if got := routeOf(c.flags, c.away); got != c.want {
-			t.Errorf("routeOf(%v, %v) = %v", c.flags.Names(), c.away, got)
-		}
-	}
-}
-
 func TestFindDoesNotAllocate(t *testing.T) {
-	table := newTable()
+	table := NewTable()
 	names := [][]byte{[]byte("get"), []byte("INCRBYFLOAT"), []byte("nosuch"), bytes.Repeat([]byte("x"), 100)}
 	if n := testing.AllocsPerRun(100, func() {
 		for _, name := range names {
-			table.find(name, true)
+			table.Find(name, true)
 		}
 	}); n != 0 {
 		t.Errorf("%v allocations", n)
@@ -51,11 +34,11 @@ func TestFindDoesNotAllocate(t *testing.T) {
 
 func TestDocs(t *testing.T) {
 	var b strings.Builder
-	if err := WriteDocs(&b); err != nil {
+	if err := WriteDocs(&b, "mymaster"); err != nil {
 		t.Fatal(err)
 	}
 	text := b.String()
-	for _, s := range newTable().all {
+	for _, s := range NewTable().All {
 		name := strings.ToUpper(strings.ReplaceAll(s.FullName(), "|", " "))
 		if s.Flags&spec.Container == 0 && !strings.Contains(text, "| "+name+" |") {
 			t.Errorf("%s is missing", name)
@@ -64,6 +47,24 @@ func TestDocs(t *testing.T) {
 	for _, part := range []string{"## Strings", "## Classic", "## Differences from Redis", "| RAFT TRANSFER | `[name]` |"} {
 		if !strings.Contains(text, part) {
 			t.Errorf("%q is missing", part)
+		}
+	}
+}
+
+// TestAbsentCommandsAreAbsent fails once trivet has one of them. As an alias it would even run
+// although a rule denies it.
+func TestAbsentCommandsAreAbsent(t *testing.T) {
+	table := NewTable()
+	for _, group := range absentCommands {
+		for _, name := range group.names {
+			if table.FindPath([]byte(name)) != nil {
+				t.Errorf("%s is a command: remove it from absentCommands", name)
+			}
+		}
+	}
+	for _, r := range table.All {
+		if IsAbsent(r.Full) {
+			t.Errorf("%s counts as absent", r.Full)
 		}
 	}
 }

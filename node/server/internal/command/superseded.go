@@ -1,4 +1,4 @@
-package server
+package command
 
 // superseded are the commands that COMMAND DOCS calls deprecated, as Redis does, with the version
 // of Redis that has a replacement. They keep working.

@@ -1,4 +1,4 @@
-package server
+package command
 
 import (
 	_ "embed"
@@ -16,15 +16,15 @@ var commandsTemplate string
 
 // WriteDocs writes docs/commands.md: the prose is in commands.md.tmpl, the tables come
 // from the rows.
-func WriteDocs(w io.Writer) error {
+func WriteDocs(w io.Writer, masterName string) error {
 	type line struct{ Name, Arguments, Summary, Since, Runs string }
 	type chapter struct {
 		Title string
 		Rows  []line
 	}
 	byGroup := map[spec.Group][]line{}
-	for _, r := range newTable().all {
-		if len(r.order) == 0 || r.run != nil { // containers alone do nothing
+	for _, r := range NewTable().All {
+		if r.Runs() {
 			byGroup[r.Group] = append(byGroup[r.Group], line{r.title(), cell(r.arguments()), cell(r.Summary), r.since(), r.runs()})
 		}
 	}
@@ -37,14 +37,14 @@ func WriteDocs(w io.Writer) error {
 		return err
 	}
 	return t.Execute(w, map[string]any{
-		"Redis": newestRedis, "Master": MasterName, "Chapters": chapters,
+		"Redis": NewestRedis, "Master": masterName, "Chapters": chapters,
 		"Million": cost.Limit / 1_000_000,
 		"Element": cost.Element, "Push": cost.Push, "Lookup": cost.Lookup, "Insert": cost.Insert, "Rank": cost.Rank,
 	})
 }
 
 // title returns the name as clients send it.
-func (r *row) title() string {
+func (r *Row) title() string {
 	if r.Flags&spec.ClassicOnly != 0 {
 		return strings.ToUpper(r.FullName())
 	}
@@ -53,7 +53,7 @@ func (r *row) title() string {
 
 // arguments says what follows the name, or how much of it, where that is all that
 // the row tells.
-func (r *row) arguments() string {
+func (r *Row) arguments() string {
 	switch n := r.Arity; {
 	case r.Usage != "":
 		return "`" + r.Usage + "`"
@@ -69,7 +69,7 @@ func (r *row) arguments() string {
 }
 
 // since returns the version of Redis that brought the command, if any did.
-func (r *row) since() string {
+func (r *Row) since() string {
 	if r.Flags&(spec.Alias|spec.ClassicOnly) != 0 {
 		return "–"
 	}
@@ -77,7 +77,7 @@ func (r *row) since() string {
 }
 
 // runs says where the command runs, and what else its flags tell users.
-func (r *row) runs() string {
+func (r *Row) runs() string {
 	words := []string{"local"}
 	switch {
 	case r.Flags&spec.Write != 0:
