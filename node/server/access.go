@@ -73,7 +73,7 @@ func (s *session) settle() bool {
 	if time.Since(s.grants.failed) < unsettledPause {
 		return false
 	}
-	if s.srv.Settle(s.ctx) != nil || s.ctx.Err() != nil {
+	if s.srv.Settle(s.Ctx) != nil || s.Ctx.Err() != nil {
 		s.grants.failed = time.Now()
 		return false
 	}
@@ -93,7 +93,7 @@ func (s *session) awaitPending() bool {
 	case <-applied:
 		return true
 	case <-time.After(pendingWait):
-	case <-s.ctx.Done():
+	case <-s.Ctx.Done():
 	}
 	s.grants.failed = time.Now()
 	return false
@@ -103,10 +103,10 @@ func (s *session) awaitPending() bool {
 func (s *session) lookupUser(r *command.Row) resp.Value {
 	if !s.srv.users.settled.Load() && r.NeedsUsers() {
 		// A node that finds no leader can still be stopped.
-		if !s.settle() && (r.Name != "SHUTDOWN" || s.ctx.Err() != nil) {
+		if !s.settle() && (r.Name != "SHUTDOWN" || s.Ctx.Err() != nil) {
 			return s.srv.loading()
 		}
-		if !s.who.authed && !s.admit() {
+		if !s.Who.Authed && !s.admit() {
 			return errNoAuth
 		}
 	}
@@ -116,10 +116,10 @@ func (s *session) lookupUser(r *command.Row) resp.Value {
 	}
 	settled := s.srv.users.settled.Load()
 	users, pending := s.srv.users.view()
-	u := users.Get(s.who.user)
+	u := users.Get(s.Who.User)
 	switch {
 	case u == nil:
-		u = acl.Nobody(s.who.user)
+		u = acl.Nobody(s.Who.User)
 	case u.Everything():
 		u = nil
 	}
@@ -136,7 +136,7 @@ func (s *session) deny(r acl.Refusal) {
 	if s.tx.open || s.call.inExec {
 		context = "multi"
 	}
-	s.srv.deny(r, context, s.describe())
+	s.srv.deny(r, context, s.Describe())
 }
 
 func (s *Server) deny(r acl.Refusal, context, client string) {
@@ -154,7 +154,7 @@ func (s *Server) Refused(refused []acl.Refusal) {
 // to be told of, so that no later check here uses the old ones. Reading anything does that,
 // since a read waits for what this node's clients were told of.
 func (s *session) awaitUsers() {
-	s.srv.opts.Backend.Read(s.ctx, fsm.Request{Command: txRevision, Args: [][]byte{nil, nil}}, false)
+	s.srv.opts.Backend.Read(s.Ctx, fsm.Request{Command: txRevision, Args: [][]byte{nil, nil}}, false)
 }
 
 // currentUsers returns the cluster's users after all that the client has sent so far. The
@@ -164,7 +164,7 @@ func (s *session) currentUsers() (*acl.Users, resp.Value, error) {
 		return nil, resp.Nil, err
 	}
 	req := fsm.Request{Command: txRevision, Args: [][]byte{nil, nil}}
-	if _, err := s.srv.opts.Backend.Read(s.ctx, req, true); err != nil {
+	if _, err := s.srv.opts.Backend.Read(s.Ctx, req, true); err != nil {
 		if !errors.Is(err, ErrNoLeader) {
 			return nil, resp.Nil, err
 		}
@@ -233,11 +233,11 @@ func (s *Server) protects(addr net.Addr) bool {
 // protection returns the error for a client that protected mode refuses. A node that has
 // just started may not know of a newer password, so it asks the others first.
 func (s *session) protection() resp.Value {
-	addr := s.conn.RemoteAddr()
+	addr := s.Net.RemoteAddr()
 	if !s.srv.protects(addr) {
 		return resp.Nil
 	}
-	if s.srv.Settle(s.ctx) != nil {
+	if s.srv.Settle(s.Ctx) != nil {
 		return s.srv.loading()
 	}
 	if s.srv.protects(addr) {

@@ -35,7 +35,7 @@ var errACLFile = resp.Err("ERR This Redis instance is not configured to use an A
 // is read by the node itself.
 func aclFile(*session, [][]byte) resp.Value { return errACLFile }
 
-func aclWhoAmI(s *session, _ [][]byte) resp.Value { return resp.Str(s.who.user) }
+func aclWhoAmI(s *session, _ [][]byte) resp.Value { return resp.Str(s.Who.User) }
 
 func aclUsers(s *session, _ [][]byte) resp.Value {
 	return resp.Strs(s.srv.users.get().Names()...)

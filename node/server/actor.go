@@ -15,12 +15,3 @@ func WithActor(ctx context.Context, a Actor) context.Context {
 
 // ActorOf returns whose writes those of a context are.
 func ActorOf(ctx context.Context) Actor { return *backend.ActorOf(ctx) }
-
-// actAs records the actor for a user, which every write needs.
-func (s *session) actAs(user string) {
-	a := &Actor{Source: "client", User: user, Addr: s.conn.RemoteAddr(), Client: s.id}
-	if s.visitor {
-		a.Source = visitorName
-	}
-	s.acting.Actor.Store(a)
-}

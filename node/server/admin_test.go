@@ -43,7 +43,7 @@ func TestWait(t *testing.T) {
 	w.send("WAIT 3 0\r\n")
 	waiting()
 	w.Close()
-	eventually(t, "no client", func() bool { return f.counts.Blocked.Load() == 0 && f.conns.total() == 1 })
+	eventually(t, "no client", func() bool { return f.counts.Blocked.Load() == 0 && f.conns.Total() == 1 })
 	op.send("WAIT 3 0\r\n") // Shutdown ends it
 	waiting()
 }
@@ -164,7 +164,7 @@ func TestGauges(t *testing.T) {
 	w, other := dial(t, f.redis), dial(t, f.redis)
 	field := func(what string) string {
 		t.Helper()
-		list := other.value("CLIENT LIST ID " + fmt.Sprint(f.conns.list()[0].id)).Str
+		list := other.value("CLIENT LIST ID " + fmt.Sprint(f.conns.List()[0].ID)).Str
 		for word := range strings.FieldsSeq(list) {
 			if name, value, _ := strings.Cut(word, "="); name == what {
 				return value

@@ -43,7 +43,7 @@ func (s *session) lacksSpace(r *command.Row, args [][]byte) bool {
 	for _, arg := range args {
 		size += len(arg)
 	}
-	return (size > maxSmallWrite || fsm.Produces(r.Command, args)) && (!s.sender.besideWorker() || caches(r, args) && !s.sender.replaces(s.ctx, s.who.db, r, args))
+	return (size > maxSmallWrite || fsm.Produces(r.Command, args)) && (!s.sender.besideWorker() || caches(r, args) && !s.sender.replaces(s.Ctx, s.Who.DB, r, args))
 }
 
 // lacksSpace reports whether a transaction is refused before it gets into the log: it pushes to a
@@ -83,7 +83,7 @@ func (s *session) paceRefusals(replies []resp.Value) time.Duration {
 		}
 	}
 	if delay > 0 {
-		_ = task.Sleep(s.ctx, delay) // a closed connection shows when the reply is sent
+		_ = task.Sleep(s.Ctx, delay) // a closed connection shows when the reply is sent
 	}
 	return delay
 }

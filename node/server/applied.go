@@ -13,7 +13,7 @@ const maxApplyWait = time.Second
 // awaitWrites waits for the writes that this node has acknowledged, or any node, and for their messages. A write is
 // answered before a follower applies it.
 func (s *session) awaitWrites(anyNode bool) {
-	ctx, cancel := context.WithTimeout(s.ctx, maxApplyWait)
+	ctx, cancel := context.WithTimeout(s.Ctx, maxApplyWait)
 	defer cancel()
 	if wait := s.srv.opts.AwaitAcknowledged; wait != nil {
 		if now := wait(ctx, anyNode && !s.reads.fresh); now != 0 {
@@ -38,7 +38,7 @@ func afterWrites(run localFunc) localFunc {
 func beginsFeed(run localFunc) localFunc {
 	return func(s *session, args [][]byte) resp.Value {
 		if !s.feeds.fed() {
-			s.awaitWrites(s.who.linearizable)
+			s.awaitWrites(s.Who.Linearizable)
 		}
 		return run(s, args)
 	}

@@ -4,32 +4,22 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"net"
-	"os"
 	"slices"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
-	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/node/server/internal/budget"
+	"github.com/trivetdb/trivet/node/server/internal/client"
 	"github.com/trivetdb/trivet/node/server/internal/command"
-	"github.com/trivetdb/trivet/node/server/internal/reply"
 	"github.com/trivetdb/trivet/resp"
 )
 
 const (
-	// maxBlockedInput is how much a blocked client may send before the session stops
-	// reading. Past it the session notices only later that the client has gone.
-	maxBlockedInput = 64 << 10
 	// registerTime is the least time that the leader gets to learn of a blocked client, even
 	// if the client's own timeout is shorter: what was there when it came is for it.
 	registerTime = 500 * time.Millisecond
-	// forever is a timeout that nobody lives to see.
-	forever = 100 * 365 * 24 * time.Hour
 )
 
 // The rows of package fsm that blocking needs.
@@ -39,44 +29,19 @@ var (
 	exists  = fsm.Lookup("EXISTS")
 )
 
-// A blocked is what a session waits with: for data, or for anything else that ends by
-// notify. Other goroutines call turn and notify only. The session sleeps in a read of its
-// connection, so that it notices when the client goes. Notify ends that read by a deadline in
-// the past. To lose no event, the session looks at next under mu before each read.
+// A blocked is a session's wait, with what it needs to carry out a blocking command.
 type blocked struct {
+	client.Wait
 	s     *session
-	row   *command.Row // nil for a client that does not wait for data
-	db    int
-	args  [][]byte // copies
 	typed []bool
 	since time.Time
-	until time.Time // zero for ever
-	firm  bool      // CLIENT UNBLOCK has no effect
-	wake  chan struct{}
 	place turnPlace
-
-	writing atomic.Bool // the command is on its way through the log, or has been served
-
-	mu      sync.Mutex // guards what follows
-	reading bool       // the session reads from the connection, up to a deadline
-	next    event
 }
 
 func newBlocked(s *session) *blocked {
 	wake := make(chan struct{}, 1)
-	return &blocked{s: s, wake: wake, place: turnPlace{line: &s.srv.turns, first: wake}}
+	return &blocked{Wait: client.Wait{Conn: &s.Conn, Wake: wake}, s: s, place: turnPlace{line: &s.srv.turns, first: wake}}
 }
-
-// An event wakes a blocked session. A higher one replaces a lower one.
-type event uint8
-
-const (
-	nothing event = iota
-	turn          // the client should try
-	firstTurn
-	timedOut    // by itself or by CLIENT UNBLOCK
-	interrupted // by CLIENT UNBLOCK ERROR
-)
 
 // block carries out a blocking command. It returns when the command would have begun if the
 // client had not waited. Ready has it tried at once, without a place in the queue, if nobody
@@ -94,24 +59,24 @@ func (s *session) block(r *command.Row, args [][]byte, typed []bool) (v resp.Val
 		}
 	}()
 	b := newBlocked(s)
-	b.row, b.db, b.typed, b.since = r, s.who.db, slices.Clone(typed), began
-	b.args = s.call.keep(args)
+	b.Row, b.DB, b.typed, b.since = r, s.Who.DB, slices.Clone(typed), began
+	b.Args = s.call.keep(args)
 	b.resolveIDs()
-	w, _ = fsm.WaitOf(r.Command, b.args) // its keys are parts of the arguments
-	if w.Timeout > 0 && w.Timeout < forever.Milliseconds() {
-		b.until = began.Add(time.Duration(w.Timeout) * time.Millisecond)
+	w, _ = fsm.WaitOf(r.Command, b.Args) // its keys are parts of the arguments
+	if w.Timeout > 0 && w.Timeout < client.Forever.Milliseconds() {
+		b.Until = began.Add(time.Duration(w.Timeout) * time.Millisecond)
 	}
 	gate, place := &s.srv.popGate, &s.holds.upload.place
 	if paced := takesJob(r) && place.paced() && !gate.writes.admits(); paced || takesJob(r) && !gate.enter() {
 		ready := func() bool {
-			return !gate.endangers(w.Keys[0]) && localData{s.ctx, s.srv.opts.Backend, b.db}.hasAny(w.Keys...)
+			return !gate.endangers(w.Keys[0]) && localData{s.Ctx, s.srv.opts.Backend, b.DB}.hasAny(w.Keys...)
 		}
 		admitted := false
 		wait := func(ctx context.Context) { admitted = (!paced || gate.writes.await(ctx)) && gate.await(ctx, ready) }
-		switch next, err := s.waitWhile(wait, b.until); {
-		case err != nil, next == timedOut && !admitted: // the gate's next turn may be minutes away
+		switch next, err := s.waitWhile(wait, b.Until); {
+		case err != nil, next == client.TimedOut && !admitted: // the gate's next turn may be minutes away
 			return resp.Value{Kind: resp.NullArray}, time.Now(), err
-		case next == interrupted:
+		case next == client.Interrupted:
 			return errUnblocked, time.Now(), nil
 		}
 		began = time.Now()
@@ -122,7 +87,7 @@ func (s *session) block(r *command.Row, args [][]byte, typed []bool) (v resp.Val
 			s.srv.popGate.results.noteJobs(-1)
 		}
 	}()
-	if s.srv.opts.Backend.Ready(s.who.db, w) {
+	if s.srv.opts.Backend.Ready(s.Who.DB, w) {
 		if v, err := b.try(false); err != nil || !nullOf(v) {
 			return v, began, err
 		}
@@ -130,29 +95,19 @@ func (s *session) block(r *command.Row, args [][]byte, typed []bool) (v resp.Val
 	return b.wait(w)
 }
 
-// enterBlocked marks the session as blocked until the function that it returns is called.
-func (s *session) enterBlocked(b *blocked) (leave func()) {
-	s.blocked.Store(b)
-	s.srv.counts.Blocked.Add(1)
-	return func() {
-		s.srv.counts.Blocked.Add(-1)
-		s.blocked.Store(nil)
-	}
-}
-
 // resolveIDs replaces each $ by the last ID of its stream, after all writes before this
 // command. Without a leader it is the last ID that this node knows, which at worst brings
 // the client more than it asked for.
 func (b *blocked) resolveIDs() {
-	keys, ids := fsm.LastIDs(b.args)
+	keys, ids := fsm.LastIDs(b.Args)
 	for i := range ids {
-		req := fsm.Request{Command: txLast, Args: [][]byte{nil, b.args[keys[i]]}, DB: b.s.who.db}
-		v, err := b.s.srv.opts.Backend.Read(b.s.ctx, req, true)
+		req := fsm.Request{Command: txLast, Args: [][]byte{nil, b.Args[keys[i]]}, DB: b.s.Who.DB}
+		v, err := b.s.srv.opts.Backend.Read(b.s.Ctx, req, true)
 		if err != nil {
-			v, err = b.s.srv.opts.Backend.Read(b.s.ctx, req, false)
+			v, err = b.s.srv.opts.Backend.Read(b.s.Ctx, req, false)
 		}
 		if err == nil {
-			b.args[ids[i]] = []byte(v.Str)
+			b.Args[ids[i]] = []byte(v.Str)
 		}
 	}
 }
@@ -165,25 +120,25 @@ func (b *blocked) wait(w fsm.Wait) (v resp.Value, began time.Time, err error) {
 	if err := b.s.flush(); err != nil {
 		return resp.Nil, time.Now(), err
 	}
-	place := b.s.srv.opts.Backend.Queue(b.s.who.db, w, b.turn)
-	defer b.s.enterBlocked(b)() // not earlier, or a client that sees it blocked could overtake it
+	place := b.s.srv.opts.Backend.Queue(b.s.Who.DB, w, b.turn)
+	defer b.s.Block(&b.Wait)() // not earlier, or a client that sees it blocked could overtake it
 	defer place.Leave()
 	defer b.place.end()
 	for {
-		next, err := b.await()
-		if err == nil && next == timedOut {
+		next, err := b.Await()
+		if err == nil && next == client.TimedOut {
 			next = b.lastChance(place)
 		}
 		began = time.Now()
 		switch {
 		case err != nil:
 			return resp.Nil, began, err
-		case next == timedOut:
+		case next == client.TimedOut:
 			return resp.Value{Kind: resp.NullArray}, began, nil
-		case next == interrupted:
+		case next == client.Interrupted:
 			return errUnblocked, began, nil
 		}
-		if v, err = b.try(next == turn); err != nil || !nullOf(v) {
+		if v, err = b.try(next == client.Turn); err != nil || !nullOf(v) {
 			return v, began, err
 		}
 		// Others were faster, or the elements have expired.
@@ -198,32 +153,32 @@ func (b *blocked) try(woken bool) (v resp.Value, _ error) {
 	s := b.s
 	defer func() {
 		if nullOf(v) { // or they follow the reply; see finish
-			s.releasePushes()
-			b.writing.Store(false)
+			s.ReleasePushes()
+			b.Writing.Store(false)
 		}
 	}()
-	if fail := s.permit(b.row, b.args); fail.IsError() {
+	if fail := s.permit(b.Row, b.Args); fail.IsError() {
 		return fail, nil
 	}
-	if b.row.Flags&spec.Read != 0 {
-		v, err := s.read(b.row, b.args)
+	if b.Row.Flags&spec.Read != 0 {
+		v, err := s.read(b.Row, b.Args)
 		s.leaveReads() // before the client waits again
 		if errors.Is(err, ErrNoLeader) {
 			return resp.Nil, nil
 		}
 		return v, err
 	}
-	if !s.srv.pause.admits(b) {
+	if !s.srv.conns.Pause.Admits(&b.Wait) {
 		b.place.Leave()
-		_ = task.Sleep(s.ctx, reclaimPause) // the turn comes again at once
+		_ = task.Sleep(s.Ctx, reclaimPause) // the turn comes again at once
 		return resp.Nil, nil
 	}
 	group := groups.Get().(*fsm.Group)
 	if woken {
 		group.Add(txWoken, [][]byte{nil}, nil)
 	}
-	number := s.popNumber(b.row, b.args)
-	group.AddPop(number, b.row.Command, b.args, b.typed)
+	number := s.popNumber(b.Row, b.Args)
+	group.AddPop(number, b.Row.Command, b.Args, b.typed)
 	replies, index, err := b.propose(group, number != 0)
 	switch {
 	case errors.Is(err, ErrNoLeader):
@@ -237,12 +192,12 @@ func (b *blocked) try(woken bool) (v resp.Value, _ error) {
 	recycleGroup(group)
 	s.writes.acked = max(s.writes.acked, index)
 	v = replies[len(replies)-1]
-	if v.IsError() && v.Str == fsm.ErrReadOnly.Str && s.srv.pause.on.Load() { // a cutover is about to disconnect the client
+	if v.IsError() && v.Str == fsm.ErrReadOnly.Str && s.srv.conns.Pause.On.Load() { // a cutover is about to disconnect the client
 		v = resp.Nil
 	}
-	if full, behind := lackOf(v); (behind || full && takesJob(b.row)) && s.sender.canBorrow() { // BLMOVE and QUEUE TAKE write. RQ's workers exit at an error.
+	if full, behind := lackOf(v); (behind || full && takesJob(b.Row)) && s.sender.canBorrow() { // BLMOVE and QUEUE TAKE write. RQ's workers exit at an error.
 		v = resp.Nil
-		_ = task.Sleep(s.ctx, reclaimPause) // a closed connection shows when the client waits on
+		_ = task.Sleep(s.Ctx, reclaimPause) // a closed connection shows when the client waits on
 	}
 	if !nullOf(v) {
 		s.awaitInvalidations(nil)
@@ -253,7 +208,7 @@ func (b *blocked) try(woken bool) (v resp.Value, _ error) {
 	if v.Str == fsm.ErrReturned.Str {
 		return resp.Nil, nil // the client waits on
 	}
-	s.brings(numbered{row: b.row, number: number}, &v)
+	s.brings(numbered{row: b.Row, number: number}, &v)
 	return v, nil
 }
 
@@ -265,183 +220,79 @@ func (b *blocked) propose(group *fsm.Group, numbered bool) (replies []resp.Value
 	for len(replies) < group.Len() && err == nil {
 		if err = turn.await(s, group, b.question); err == nil {
 			b.place.await()
-			s.holdPushes()
-			replies, index, err = s.srv.opts.Backend.Write(s.ctx, s.who.db, group)
+			s.HoldPushes()
+			replies, index, err = s.srv.opts.Backend.Write(s.Ctx, s.Who.DB, group)
 			b.place.Leave()
 			replies = turn.accept(group, replies)
 		}
 	}
 	if err != nil || nullOf(replies[len(replies)-1]) { // an empty queue says nothing about its jobs
-		s.usage.Set(budget.Expected, 0)
+		s.Usage.Set(budget.Expected, 0)
 	} else {
 		s.hold(b.question, replies)
 	}
 	return replies, index, err
 }
 
-// await returns the next event. Meanwhile it reads from the connection, to notice when the
-// client goes; what the client sends stays for later. The error ends the session.
-func (b *blocked) await() (event, error) {
-	b.s.usage.Set(budget.Expected, 0)
-	for {
-		next, read, err := b.look()
-		if err != nil || next != nothing {
-			return next, err
-		}
-		if !read {
-			if b.rest(); b.s.out.ClientLeft() {
-				return nothing, net.ErrClosed
-			}
-			continue
-		}
-		err = b.s.reader.Await()
-		b.mu.Lock()
-		b.reading = false
-		b.mu.Unlock()
-		if err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
-			return nothing, err
-		}
-	}
-}
-
 // lastChance waits for a turn if the client's time was over before the leader knew of it.
 // Otherwise BLPOP with a short timeout could miss an element that has been there all the
 // time.
-func (b *blocked) lastChance(place Place) event {
+func (b *blocked) lastChance(place Place) client.Event {
 	timeout := time.After(time.Until(b.since.Add(registerTime)))
 	for over := false; ; {
-		b.mu.Lock()
-		next := b.next
-		b.next = nothing
-		b.mu.Unlock()
-		if over || next != nothing {
-			return cmp.Or(next, timedOut)
+		next := b.Take()
+		if over || next != client.Nothing {
+			return cmp.Or(next, client.TimedOut)
 		}
 		select {
-		case <-b.wake:
+		case <-b.Wake:
 		case <-place.Known():
 			over = true
 		case <-timeout:
 			over = true
-		case <-b.s.ctx.Done():
+		case <-b.s.Ctx.Done():
 			over = true
 		}
-	}
-}
-
-// look takes the event that is there. If there is none, it sets the connection's deadline
-// and says whether to read.
-func (b *blocked) look() (next event, read bool, err error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	late := !b.until.IsZero() && !time.Now().Before(b.until)
-	read = b.next == nothing && !late && b.s.reader.Buffered() < maxBlockedInput
-	deadline := time.Time{}
-	if read {
-		deadline = b.until
-	}
-	b.s.conn.SetReadDeadline(deadline)
-	if b.s.ending() { // that may have replaced the deadline by which leave ends reads
-		b.s.conn.SetReadDeadline(time.Unix(1, 0))
-		return nothing, false, net.ErrClosed
-	}
-	b.reading = read
-	next, b.next = b.next, nothing
-	if next == nothing && late {
-		next = timedOut
-	}
-	return next, read, nil
-}
-
-// rest waits a while without reading.
-func (b *blocked) rest() {
-	pause := leftPoll
-	if !b.until.IsZero() {
-		pause = min(pause, time.Until(b.until))
-	}
-	select {
-	case <-b.wake:
-	case <-time.After(pause):
-	case <-b.s.ctx.Done():
-		b.notify(timedOut)
 	}
 }
 
 // turn tells the session to try.
 func (b *blocked) turn(first bool) {
-	if b.row.Flags&spec.Read == 0 {
+	if b.Row.Flags&spec.Read == 0 {
 		b.place.join()
 	}
 	if first {
-		b.notify(firstTurn)
+		b.Notify(client.FirstTurn)
 	} else {
-		b.notify(turn)
+		b.Notify(client.Turn)
 	}
 }
 
-// notify wakes the session.
-func (b *blocked) notify(e event) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.next = max(b.next, e)
-	if b.reading {
-		b.s.conn.SetReadDeadline(time.Unix(1, 0))
-	}
-	select {
-	case b.wake <- struct{}{}:
-	default:
-	}
-}
-
-// waitFor blocks the client until something other than data ends the wait: b.until, or
+// waitFor blocks the client until something other than data ends the wait: b.Until, or
 // notify. The session reads on meanwhile, so the command's arguments must be kept first.
 // The error ends the session.
-func (s *session) waitFor(b *blocked) (event, error) {
+func (s *session) waitFor(b *blocked) (client.Event, error) {
 	if err := s.flush(); err != nil {
-		return nothing, err
+		return client.Nothing, err
 	}
-	defer s.enterBlocked(b)()
-	return b.await()
+	defer s.Block(&b.Wait)()
+	return b.Await()
 }
 
 // waitWhile is waitFor while do runs, in a goroutine of its own. The context ends with the
 // wait.
-func (s *session) waitWhile(do func(ctx context.Context), until time.Time) (event, error) {
+func (s *session) waitWhile(do func(ctx context.Context), until time.Time) (client.Event, error) {
 	b := newBlocked(s)
-	b.until = until
-	ctx, cancel := context.WithCancel(s.ctx)
+	b.Until = until
+	ctx, cancel := context.WithCancel(s.Ctx)
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		do(ctx)
-		b.notify(turn)
+		b.Notify(client.Turn)
 	}()
 	e, err := s.waitFor(b)
 	cancel()
 	<-done
 	return e, err
-}
-
-// clientUnblock runs on all nodes, as the client may be connected to any; see everywhere.
-func clientUnblock(s *session, args [][]byte) resp.Value {
-	e := timedOut
-	switch {
-	case len(args) > 4:
-		return reply.SubcommandSyntax(args)
-	case len(args) == 4 && resp.Is(args[3], "ERROR"):
-		e = interrupted
-	case len(args) == 4 && !resp.Is(args[3], "TIMEOUT"):
-		return errUnblockReason
-	}
-	id, ok := num.Parse(args[2])
-	if !ok {
-		return errNotInteger
-	}
-	if other := s.srv.conns.find(id); other != nil {
-		if b := other.blocked.Load(); b != nil && !b.firm {
-			b.notify(e)
-			return resp.Int(1)
-		}
-	}
-	return resp.Int(0)
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/server/internal/client"
 )
 
 const nullArray = "*-1\r\n"
@@ -207,7 +208,7 @@ func TestBlockedShutdown(t *testing.T) {
 	w.send("BLPOP q 1000\r\n")
 	full.send("BLPOP q 1000\r\n")
 	f.awaitBlocked(2)
-	full.send(strings.Repeat("PING\r\n", 2*maxBlockedInput/6)) // more than is read ahead
+	full.send(strings.Repeat("PING\r\n", 2*client.MaxBlockedInput/6)) // more than is read ahead
 	ctx, cancel := context.WithTimeout(t.Context(), hangGuard)
 	defer cancel()
 	if err := f.Shutdown(ctx); err != nil {
@@ -222,7 +223,7 @@ func TestBlockedAhead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := startInMemory(t, Options{})
 		w := f.dial(f.redis)
-		const pings = 2 * maxBlockedInput / 6
+		const pings = 2 * client.MaxBlockedInput / 6
 		began := time.Now()
 		w.send("BLPOP q 0.2\r\n" + strings.Repeat("PING\r\n", pings))
 		w.expect(nullArray)

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/trivetdb/trivet/node/server/internal/client"
 	"github.com/trivetdb/trivet/node/server/internal/netio"
 )
 
@@ -43,7 +44,7 @@ func TestPipelineWithoutEnd(t *testing.T) {
 		if err == nil || sent < netio.MaxAhead {
 			t.Errorf("sent %d bytes: %v", sent, err)
 		}
-		eventually(t, "the end of the client", func() bool { return f.conns.total() == 0 && f.usage.Bytes() == 0 })
+		eventually(t, "the end of the client", func() bool { return f.conns.Total() == 0 && f.usage.Bytes() == 0 })
 		if got := f.counts.Silent.Load(); got != 1 {
 			t.Errorf("%d clients took nothing", got)
 		}
@@ -61,7 +62,7 @@ func TestOutputLimit(t *testing.T) {
 	me.send("*3\r\n$3\r\nSET\r\n$1\r\na\r\n$200000\r\n" + strings.Repeat("x", 200_000) + "\r\n")
 	me.expect("+OK\r\n")
 	w.send("GET a\r\n")
-	eventually(t, "the end of a client with too large a reply", func() bool { return f.conns.total() == 1 })
+	eventually(t, "the end of a client with too large a reply", func() bool { return f.conns.Total() == 1 })
 	if got := infoFields(t, me, "INFO stats")["client_output_buffer_limit_disconnections"]; got != "1" {
 		t.Errorf("client_output_buffer_limit_disconnections:%s", got)
 	}
@@ -75,7 +76,7 @@ func TestOutputLimit(t *testing.T) {
 func TestLongNames(t *testing.T) {
 	f := start(t, Options{})
 	w := dial(t, f.redis)
-	long := strings.Repeat("n", maxClientName+1)
+	long := strings.Repeat("n", client.MaxName+1)
 	w.ask("CLIENT SETNAME "+long, "-ERR client name is longer than 512 bytes\r\n")
 	w.ask("HELLO 2 SETNAME "+long, "-ERR client name is longer than 512 bytes\r\n")
 	w.ask("CLIENT SETINFO lib-name "+long, "-ERR lib-name is longer than 512 bytes\r\n")
@@ -132,5 +133,5 @@ func TestReaderGoesAway(t *testing.T) {
 	for _, w := range gone {
 		w.Close()
 	}
-	eventually(t, "the end of the clients", func() bool { return f.conns.total() == 1 })
+	eventually(t, "the end of the clients", func() bool { return f.conns.Total() == 1 })
 }

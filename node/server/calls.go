@@ -37,6 +37,6 @@ func (s *session) observe(r *command.Row, took time.Duration, v resp.Value) {
 
 // countCalls counts n commands that took the same time.
 func (s *session) countCalls(r *command.Row, took time.Duration, n uint64) {
-	s.gauges.ran.Add(int64(n))
+	s.Gauges.Ran.Add(int64(n))
 	s.srv.counts.Ran(&r.Stats, took, n)
 }

@@ -32,9 +32,9 @@ func TestClientFilters(t *testing.T) {
 	b.ask("AUTH joe x", "+OK\r\n")
 	idOf := func(w *wire) int64 {
 		var id int64
-		for _, s := range f.conns.list() {
-			if s.conn.RemoteAddr().String() == w.LocalAddr().String() {
-				id = s.id
+		for _, s := range f.conns.List() {
+			if s.Net.RemoteAddr().String() == w.LocalAddr().String() {
+				id = s.ID
 			}
 		}
 		return id
@@ -84,7 +84,7 @@ func TestClientFilters(t *testing.T) {
 	}
 	me.ask("CLIENT KILL NAME c NOT-ID 99", ":1\r\n")
 	c.closed()
-	eventually(t, "two clients", func() bool { return f.conns.total() == 2 })
+	eventually(t, "two clients", func() bool { return f.conns.Total() == 2 })
 	me.ask("CLIENT KILL NOT-NAME x", ":1\r\n")
 	b.closed()
 }

@@ -1,9 +1,12 @@
 package server
 
 import (
+	"errors"
 	"io"
 	"maps"
+	"slices"
 
+	"github.com/trivetdb/trivet/node/server/internal/client"
 	"github.com/trivetdb/trivet/node/server/internal/command"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -23,13 +26,29 @@ func ofNode(family map[string]func(args [][]byte) resp.Value) code {
 	return all
 }
 
+// ofConn adapts functions that need no more than the connection.
+func ofConn(family map[string]client.Func) code {
+	all := code{}
+	for name, run := range family {
+		all[name] = func(s *session, args [][]byte) resp.Value { return run(&s.Conn, args) }
+	}
+	return all
+}
+
+// everywhere is client.Everywhere for a function of this package.
+func everywhere(run localFunc, merge func([]resp.Value) resp.Value) localFunc {
+	return func(s *session, args [][]byte) resp.Value {
+		return client.Everywhere(func(*client.Conn, [][]byte) resp.Value { return run(s, args) }, merge)(&s.Conn, args)
+	}
+}
+
 // bind returns the functions of all families, by the index of their rows. It panics if a row or a function lacks the
 // other, so that any start or test finds a forgotten one.
 func (s *Server) bind() []localFunc {
 	all := code{}
 	for _, family := range []code{
-		connectionCode, clientCode, ofNode(s.table.Commands()), infoCode, configCode, queueCode, transactionCode, scriptCode, pubsubCode,
-		pauseCode, trackingCode, slowlogCode, latencyCode, monitorCode, waitCode, debugCode,
+		connectionCode, ofConn(client.Commands()), ofNode(s.table.Commands()), infoCode, configCode, queueCode, transactionCode, scriptCode, pubsubCode,
+		trackingCode, slowlogCode, latencyCode, monitorCode, waitCode, debugCode,
 		lolwutCode, aclCode, simpleCode, operatorCode(),
 	} {
 		maps.Copy(all, family)
@@ -55,3 +74,39 @@ func (s *session) local(r *command.Row, args [][]byte) resp.Value {
 
 // WriteDocs writes docs/commands.md.
 func WriteDocs(w io.Writer) error { return command.WriteDocs(w, MasterName) }
+
+// shared are the commands that other members may ask for.
+var shared = []string{
+	"client|kill", "client|list", "client|pause", "client|unblock", "client|unpause",
+	"pubsub|channels", "pubsub|numpat", "pubsub|numsub", "pubsub|shardchannels", "pubsub|shardnumsub",
+	"raft|history",
+}
+
+// Answer runs a command on this node's clients for another member; see Backend.Ask. That
+// member has checked that its client may run it. The session that it makes has no connection:
+// a command that needs one must not be in shared.
+func (s *Server) Answer(question []byte) ([]byte, error) {
+	words, _, err := resp.ParseValue(question, resp.DefaultLimits)
+	if err != nil {
+		return nil, err
+	}
+	var args [][]byte
+	for _, w := range words.Elems {
+		args = append(args, []byte(w.Str))
+	}
+	if len(args) == 0 {
+		return nil, errors.New("empty request from a peer")
+	}
+	if string(args[0]) == client.AskCounts {
+		v := s.conns.OwnCounts()
+		return v.Append(nil, resp.Canonical), nil
+	}
+	r := s.table.Of(args)
+	if r == nil || !slices.Contains(shared, r.Full) || !r.ArityOK(len(args)) {
+		return nil, errors.New("a peer sent a command that it may not run here")
+	}
+	proxy := &session{srv: s}
+	s.conns.OpenProxy(&proxy.Conn)
+	v := proxy.local(r, args)
+	return v.Append(nil, resp.Canonical), nil
+}

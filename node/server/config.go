@@ -158,7 +158,7 @@ func configSet(s *session, args [][]byte) resp.Value {
 		}
 		value, err := fsm.ParseSetting(name, text)
 		switch {
-		case err == nil && !backend.Reached(s.ctx, s.srv.opts.Backend, fsm.SettingLevel(name, value)):
+		case err == nil && !backend.Reached(s.Ctx, s.srv.opts.Backend, fsm.SettingLevel(name, value)):
 			return errConfigSet(pairs[i], fmt.Sprintf("this value needs cluster level %d: finish the upgrade first", fsm.SettingLevel(name, value)))
 		case err == nil:
 			changes = append(changes, []byte(name), []byte(value))
@@ -207,7 +207,7 @@ var (
 func (s *session) applySettings(args [][]byte) (resp.Value, error) {
 	var group fsm.Group
 	group.Add(setSettings, args, nil)
-	replies, index, err := s.srv.opts.Backend.Write(s.ctx, s.who.db, &group)
+	replies, index, err := s.srv.opts.Backend.Write(s.Ctx, s.Who.DB, &group)
 	switch {
 	case errors.Is(err, ErrNoLeader):
 		return resp.OK, err
@@ -215,7 +215,7 @@ func (s *session) applySettings(args [][]byte) (resp.Value, error) {
 		return resp.OK, errors.Join(ErrUnknown, err)
 	}
 	s.writes.acked = max(s.writes.acked, index)
-	s.srv.full(s.ctx) // returns once this node has applied the entry
+	s.srv.full(s.Ctx) // returns once this node has applied the entry
 	return replies[0], nil
 }
 

@@ -99,7 +99,7 @@ func TestPubSubLimitSetting(t *testing.T) {
 	w.ask("CONFIG SET client-output-buffer-limit 'pubsub 100 0 0'", "+OK\r\n")
 	sub.value("SUBSCRIBE a")
 	w.ask("PUBLISH a "+strings.Repeat("x", 200), ":1\r\n")
-	eventually(t, "the end of a subscriber with too much unread", func() bool { return f.conns.total() == 1 })
+	eventually(t, "the end of a subscriber with too much unread", func() bool { return f.conns.Total() == 1 })
 }
 
 func TestKeyspaceNotifications(t *testing.T) {

@@ -2,28 +2,19 @@ package server
 
 import (
 	"bytes"
-	"strconv"
-	"time"
 
-	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/num"
+	"github.com/trivetdb/trivet/node/server/internal/client"
 	"github.com/trivetdb/trivet/resp"
 )
 
 // connectionCode has the commands that need neither data nor a leader.
 var connectionCode = code{
-	"ASKING":    accepted,
-	"READONLY":  readOnly,
-	"READWRITE": readWrite,
-	"PING":      ping,
-	"ECHO":      echo,
-	"HELLO":     hello,
-	"AUTH":      auth,
-	"SELECT":    selectDB,
-	"QUIT":      quit,
-	"RESET":     reset,
-	"TIME":      timeNow,
+	"PING":  ping,
+	"HELLO": hello,
+	"AUTH":  auth,
+	"RESET": reset,
 }
 
 // ping answers subscribers of RESP2 with an array, as they take all that comes for messages.
@@ -41,41 +32,15 @@ func ping(s *session, args [][]byte) resp.Value {
 	return resp.Err("ERR wrong number of arguments for 'ping' command")
 }
 
-func echo(_ *session, args [][]byte) resp.Value { return resp.Str(string(args[1])) }
-
-func quit(s *session, _ [][]byte) resp.Value {
-	s.end.quit = true
-	return resp.OK
-}
-
-// timeNow shows the clock of this machine. Keys expire by the cluster's time, which may
-// differ.
-func timeNow(*session, [][]byte) resp.Value {
-	now := time.Now().UnixMicro()
-	return resp.Strs(strconv.FormatInt(now/1e6, 10), strconv.FormatInt(now%1e6, 10))
-}
-
-func selectDB(s *session, args [][]byte) resp.Value {
-	db, ok := num.Parse(args[1])
-	switch {
-	case !ok || db != int64(int32(db)):
-		return errNotInteger
-	case db < 0 || db >= fsm.Databases:
-		return errDBIndex
-	}
-	s.who.set(func(who *identity) { who.db = int(db) })
-	return resp.OK
-}
-
 // reset makes the connection like a new one. It has to authenticate again, unless the default
 // user needs no password.
 func reset(s *session, _ [][]byte) resp.Value {
-	s.who.set(func(who *identity) {
-		who.db, who.name = 0, ""
-		who.linearizable = s.srv.opts.Linearizable
-		who.leaderAware = false
-		if !s.classic {
-			who.dialect = resp.RESP2
+	s.Set(func(who *client.Identity) {
+		who.DB, who.Name = 0, ""
+		who.Linearizable = s.srv.opts.Linearizable
+		who.LeaderAware = false
+		if !s.Classic {
+			who.Dialect = resp.RESP2
 		}
 	})
 	s.tx.end()
@@ -85,7 +50,7 @@ func reset(s *session, _ [][]byte) resp.Value {
 	if s.replies != skipThis {
 		s.replies = repliesOn
 	}
-	s.gauges.noTouch.Store(false)
+	s.Gauges.NoTouch.Store(false)
 	s.become(acl.Default)
 	s.trust(false)
 	s.admit()
@@ -124,7 +89,7 @@ func parseHello(args [][]byte) (o helloOptions, fail resp.Value) {
 			o.user, o.password = args[i+1], args[i+2]
 			i += 2
 		case resp.Is(args[i], "SETNAME") && left >= 1:
-			if fail := badName(args[i+1]); fail.IsError() {
+			if fail := client.CheckName(args[i+1]); fail.IsError() {
 				return o, fail
 			}
 			o.name = args[i+1]
@@ -140,13 +105,13 @@ func parseHello(args [][]byte) (o helloOptions, fail resp.Value) {
 // protocol already.
 func hello(s *session, args [][]byte) resp.Value {
 	var o helloOptions
-	dialect := s.who.dialect
+	dialect := s.Who.Dialect
 	if len(args) > 1 {
 		version, ok := num.Parse(args[1])
 		switch {
 		case !ok:
 			return errProtoInteger
-		case s.classic: // a classic client cannot change its dialect
+		case s.Classic: // a classic client cannot change its dialect
 			return errNoProto
 		case version == 2:
 			dialect = resp.RESP2
@@ -165,13 +130,13 @@ func hello(s *session, args [][]byte) resp.Value {
 			return v
 		}
 	}
-	if !s.who.authed && !s.admit() {
+	if !s.Who.Authed && !s.admit() {
 		return errHelloNoAuth
 	}
-	s.who.set(func(who *identity) {
-		who.dialect = dialect
+	s.Set(func(who *client.Identity) {
+		who.Dialect = dialect
 		if o.name != nil {
-			who.name = string(o.name)
+			who.Name = string(o.name)
 		}
 	})
 	return s.greeting()
@@ -180,7 +145,7 @@ func hello(s *session, args [][]byte) resp.Value {
 // greeting is the reply to HELLO.
 func (s *session) greeting() resp.Value {
 	proto, role := int64(2), "replica"
-	if s.who.dialect == resp.RESP3 {
+	if s.Who.Dialect == resp.RESP3 {
 		proto = 3
 	}
 	if s.srv.opts.Backend.Leads() {
@@ -190,49 +155,9 @@ func (s *session) greeting() resp.Value {
 		resp.Str("server"), resp.Str("redis"),
 		resp.Str("version"), resp.Str(s.srv.redisVersion()),
 		resp.Str("proto"), resp.Int(proto),
-		resp.Str("id"), resp.Int(s.id),
+		resp.Str("id"), resp.Int(s.ID),
 		resp.Str("mode"), resp.Str(s.srv.info.Mode()),
 		resp.Str("role"), resp.Str(role),
 		resp.Str("modules"), resp.List(),
 	)
-}
-
-// maxClientName bounds the names of a client and its library. Redis has no such bound, but
-// anybody can be a client, so little may be kept of each.
-const maxClientName = 512
-
-// badName returns the error for an invalid client name.
-func badName(name []byte) resp.Value {
-	switch {
-	case len(name) > maxClientName:
-		return errLongName("client name")
-	case !validName(name):
-		return errClientName
-	}
-	return resp.Nil
-}
-
-// validName reports whether CLIENT LIST can show a name.
-func validName(name []byte) bool {
-	for _, c := range name {
-		if c < '!' || c > '~' {
-			return false
-		}
-	}
-	return true
-}
-
-func accepted(*session, [][]byte) resp.Value { return resp.OK }
-
-// readOnly has the client read what this node knows. In Redis Cluster READONLY also accepts
-// that replicas may be behind.
-func readOnly(s *session, _ [][]byte) resp.Value {
-	s.who.set(func(who *identity) { who.linearizable = false })
-	return resp.OK
-}
-
-// readWrite undoes readOnly: reads are as the server is configured.
-func readWrite(s *session, _ [][]byte) resp.Value {
-	s.who.set(func(who *identity) { who.linearizable = s.srv.opts.Linearizable })
-	return resp.OK
 }

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/trivetdb/trivet/node/server/internal/client"
 	"github.com/trivetdb/trivet/node/server/internal/counters"
 )
 
@@ -35,7 +36,7 @@ func TestNewcomersMakeRoom(t *testing.T) {
 		for range 6 {
 			f.dial(f.redis)
 		}
-		time.Sleep(newcomerGrace + 50*time.Millisecond)
+		time.Sleep(client.NewcomerGrace + 50*time.Millisecond)
 		for range 3 {
 			w := f.dial(f.redis)
 			w.ask("PING", "+PONG\r\n")
@@ -66,6 +67,6 @@ func TestOperatorsPlace(t *testing.T) {
 	w := wireOf(t, conn)
 	w.ask("PING", "+PONG\r\n")
 	w.ask("CLIENT KILL TYPE normal", ":1\r\n")
-	eventually(t, "a free place", func() bool { return f.conns.total() == 1 })
+	eventually(t, "a free place", func() bool { return f.conns.Total() == 1 })
 	dial(t, f.redis).ask("PING", "+PONG\r\n")
 }

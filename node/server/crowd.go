@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/node/internal/pressure"
+	"github.com/trivetdb/trivet/node/server/internal/client"
 	"github.com/trivetdb/trivet/node/server/internal/counters"
 )
 
@@ -80,26 +81,26 @@ const fewIdle = 50
 // endSurplusClients closes idle connections once the heap has grown into their memory. Blocked clients go first,
 // since they hold no job, and the newest of each kind.
 func (s *Server) endSurplusClients() {
-	clients := s.conns.total()
+	clients := s.conns.Total()
 	s.crowd.measure(clients)
 	fit := s.crowd.fit()
 	if varies := s.crowd.gauge.Memory/32 + 2*s.usage.Bytes(); int64(clients-fit)*clientStack <= varies {
 		return
 	}
-	sessions := slices.DeleteFunc(s.conns.list(), func(se *session) bool { return se.usage.Ended() })
+	sessions := slices.DeleteFunc(s.conns.List(), func(se *client.Conn) bool { return se.Usage.Ended() })
 	surplus, ended := len(sessions)-fit, 0
-	sessions = slices.DeleteFunc(sessions, func(se *session) bool {
-		return se.blocked.Load() == nil && se.gauges.idle.Load() == 0 || se.usage.Total() > 0 || se.exempt()
+	sessions = slices.DeleteFunc(sessions, func(se *client.Conn) bool {
+		return se.Blocked.Load() == nil && se.Gauges.Idle.Load() == 0 || se.Usage.Total() > 0 || se.Exempt()
 	})
 	if len(sessions) < min(surplus, fewIdle) {
 		return
 	}
 	for _, blocked := range []bool{true, false} {
 		for _, se := range slices.Backward(sessions) {
-			waits := se.blocked.Load() != nil
-			if ended < surplus && waits == blocked && (waits || se.gauges.idle.Load() != 0) && se.usage.Total() == 0 && se.usage.End() {
+			waits := se.Blocked.Load() != nil
+			if ended < surplus && waits == blocked && (waits || se.Gauges.Idle.Load() != 0) && se.Usage.Total() == 0 && se.Usage.End() {
 				ended++
-				se.out.GiveUp()
+				se.Out.GiveUp()
 			}
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/internal/pressure"
 	"github.com/trivetdb/trivet/node/server/internal/budget"
+	"github.com/trivetdb/trivet/node/server/internal/client"
 )
 
 // A fixedHeap has as many live bytes as a test says.
@@ -36,7 +37,7 @@ func TestConnectionsGetWhatTheHeapLeaves(t *testing.T) {
 		}
 		heap.Store(32 * assured * clientStack)
 		time.Sleep(time.Second)
-		if left := f.conns.total(); left != assured || f.ended() != clients-assured {
+		if left := f.conns.Total(); left != assured || f.ended() != clients-assured {
 			t.Errorf("%d connections are left, and %d were ended", left, f.ended())
 		}
 		for _, w := range idle {
@@ -45,7 +46,7 @@ func TestConnectionsGetWhatTheHeapLeaves(t *testing.T) {
 		for range assured { // their host has workers
 			f.patientClient().ask("PING", "+PONG\r\n")
 		}
-		if v := f.patientClient().next(); v.Str != errMaxClients.Str {
+		if v := f.patientClient().next(); v.Str != client.ErrMaxClients.Str {
 			t.Errorf("a new client got %v", v)
 		}
 	})
@@ -56,8 +57,8 @@ func TestWritesKeepTheirMemory(t *testing.T) {
 	b := budget.New(nil)
 	b.SetLimit(tightMemory)
 	s := new(session)
-	s.usage, s.holds.request, s.writes.group = b.NewAccount(), jobBytes, new(fsm.Group)
-	s.usage.Set(budget.Requests, jobBytes)
+	s.Usage, s.holds.request, s.writes.group = b.NewAccount(), jobBytes, new(fsm.Group)
+	s.Usage.Set(budget.Requests, jobBytes)
 	s.writes.group.Add(fsm.Lookup("LPUSH"), [][]byte{nil, []byte("q"), []byte(job)}, nil)
 	if s.releaseRequest(); b.Bytes() < jobBytes {
 		t.Errorf("%d bytes are counted", b.Bytes())

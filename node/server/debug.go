@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/server/internal/client"
 	"github.com/trivetdb/trivet/node/server/internal/reply"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -61,7 +62,7 @@ func debugSleep(s *session, args [][]byte) resp.Value {
 	}
 	s.call.keep(args)
 	b := newBlocked(s)
-	b.until = time.Now().Add(time.Duration(min(seconds, forever.Seconds()) * float64(time.Second)))
+	b.Until = time.Now().Add(time.Duration(min(seconds, client.Forever.Seconds()) * float64(time.Second)))
 	_, s.call.fault = s.waitFor(b)
 	return resp.OK
 }
@@ -78,14 +79,14 @@ const aroundDump = 11
 // 0 for a typed value of a classic client, which cannot be dumped.
 func debugObject(s *session, args [][]byte) resp.Value {
 	ask := func(c *fsm.Command, args ...[]byte) (v resp.Value) {
-		v, s.call.fault = s.ask(fsm.Request{Command: c, Args: args, DB: s.who.db})
+		v, s.call.fault = s.ask(fsm.Request{Command: c, Args: args, DB: s.Who.DB})
 		return v
 	}
 	encoding := ask(objectEncoding, nil, nil, args[2])
 	if s.call.fault != nil || encoding.Kind != resp.Bulk {
 		return errNoSuchKey
 	}
-	if !s.srv.longReads.enter(s.ctx) { // a dump may hold as much as any read
+	if !s.srv.longReads.enter(s.Ctx) { // a dump may hold as much as any read
 		s.call.fault = ErrNoLeader
 		return resp.Nil
 	}

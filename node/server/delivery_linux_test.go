@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/server/internal/client"
 	"github.com/trivetdb/trivet/test/faults/load"
 	"github.com/trivetdb/trivet/test/random"
 )
@@ -45,7 +46,7 @@ type taking struct {
 
 func (w *workplace) prepare(r popRequest) taking {
 	k := taking{worker: w.connect(), popRequest: r}
-	if k.key = fmt.Sprint("jobs", k.session.id); strings.Contains(r.lines[0], "ZPOP") {
+	if k.key = fmt.Sprint("jobs", k.session.ID); strings.Contains(r.lines[0], "ZPOP") {
 		w.admin.ask("ZADD "+k.key+" 1 a 2 b 3 c", ":3\r\n")
 	} else {
 		w.admin.ask("RPUSH "+k.key+" a b c", ":3\r\n")
@@ -118,7 +119,7 @@ func (k *worker) moveToProcess() func() {
 }
 
 func (w *workplace) clientKill(k *worker) {
-	w.admin.ask(fmt.Sprint("CLIENT KILL ID ", k.session.id), ":1\r\n")
+	w.admin.ask(fmt.Sprint("CLIENT KILL ID ", k.session.ID), ":1\r\n")
 }
 
 // holdWrites keeps every write from being applied until release is called.
@@ -133,7 +134,7 @@ func (w *workplace) holdWrites() (release func()) {
 // awaitWrite waits until a session has taken up the last command of its request.
 func (k taking) awaitWrite() {
 	name, _, _ := strings.Cut(k.lines[len(k.lines)-1], " ")
-	eventually(k.t, "a session that is busy with "+name, func() bool { return k.session.gauges.last.Load().Name == name })
+	eventually(k.t, "a session that is busy with "+name, func() bool { return k.session.Gauges.Last.Load().Name == name })
 }
 
 // A reply that its client has read is delivered, however the connection ends and although the
@@ -310,14 +311,14 @@ func stallPipeline(t *testing.T, w *workplace, end func(*workplace, *worker)) {
 	w.admin.ask("ACL SETUSER ann on nopass ~* +@all", "+OK\r\n")
 	k := w.connect()
 	k.ask("AUTH ann x", "+OK\r\n")
-	control(t, k.session.conn, func(fd int) error { return unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_SNDBUF, 100<<10) })
+	control(t, k.session.Net, func(fd int) error { return unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_SNDBUF, 100<<10) })
 	length := func() int { // without a connection, since the server may have stopped
 		v, err := w.node.Read(t.Context(), fsm.Request{Command: fsm.Lookup("LLEN"), Args: [][]byte{nil, []byte("jobs")}}, false)
 		must(t, err)
 		return int(v.Int)
 	}
 	k.send(strings.Repeat("LPOP jobs\r\n", jobs))
-	eventually(t, "all jobs are popped, or the write has timed out", func() bool { return length() == 0 || w.conns.find(k.session.id) == nil })
+	eventually(t, "all jobs are popped, or the write has timed out", func() bool { return length() == 0 || w.conns.Find(k.session.ID) == nil })
 	end(w, k)
 	if w.path.proxy { // it may have taken everything, and then nothing times out
 		k.socket.CloseWrite()
@@ -348,9 +349,9 @@ func TestFrozenWorkersGiveWay(t *testing.T) {
 		for range jobs {
 			k := w.connect()
 			control(t, k.socket, func(fd int) error { return unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUF, 16<<10) })
-			control(t, k.session.conn, func(fd int) error { return unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_SNDBUF, size) })
+			control(t, k.session.Net, func(fd int) error { return unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_SNDBUF, size) })
 			k.send("LPOP jobs\r\n")
-			eventually(t, "a pop or a wait", func() bool { return k.session.out.Marked() || k.session.usage.Waits() || k.session.usage.Ended() })
+			eventually(t, "a pop or a wait", func() bool { return k.session.Out.Marked() || k.session.Usage.Waits() || k.session.Usage.Ended() })
 		}
 		live := w.connect()
 		live.SetDeadline(time.Now().Add(time.Minute))
@@ -371,7 +372,7 @@ func TestDroppedRepliesReturn(t *testing.T) {
 			"CLIENT KILL": w.clientKill,
 			"reset after a retransmission": func(k *worker) {
 				eventually(t, "a retransmission timeout", func() (missed bool) {
-					control(t, k.session.conn, func(fd int) error {
+					control(t, k.session.Net, func(fd int) error {
 						info, err := unix.GetsockoptTCPInfo(fd, unix.IPPROTO_TCP, unix.TCP_INFO)
 						missed = err == nil && info.Retransmits > 0
 						return err
@@ -460,13 +461,13 @@ func TestAbandonedTakesDoNotRun(t *testing.T) {
 		slow, k := w.connect(), w.connect()
 		control(t, slow.socket, func(fd int) error { return unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUF, 16<<10) })
 		slow.send("LPOP slow 2\r\n")
-		eventually(t, "a pop", slow.session.out.Keeps)
+		eventually(t, "a pop", slow.session.Out.Keeps)
 		k.send(take)
-		eventually(t, "a wait", k.session.usage.Waits)
+		eventually(t, "a wait", k.session.Usage.Waits)
 		k.socket.Close()
-		time.Sleep(leftPoll)
+		time.Sleep(client.LeftPoll)
 		slow.socket.Close()
-		eventually(t, "the session's end", func() bool { return w.conns.find(k.session.id) == nil })
+		eventually(t, "the session's end", func() bool { return w.conns.Find(k.session.ID) == nil })
 		w.admin.ask("LLEN jobs", ":1\r\n")
 	})
 }
@@ -480,7 +481,7 @@ func TestPopBeforeBlockingReturns(t *testing.T) {
 				k := w.prepare(r)
 				k.send(strings.ReplaceAll(strings.Join(k.lines, "\r\n"), "$key", k.key) + "\r\n" + rest + "\r\n")
 				k.readReplies()
-				eventually(t, "a wait", func() bool { return k.session.blocked.Load() != nil })
+				eventually(t, "a wait", func() bool { return k.session.Blocked.Load() != nil })
 				k.socket.Close()
 				w.expectLeft(k, rest[:12], "a b c")
 			}

@@ -12,34 +12,23 @@ import (
 
 // Error replies, word for word those of Redis if it has them.
 var (
-	errNoAuth        = resp.Err("NOAUTH Authentication required.")
-	errHelloNoAuth   = resp.Err("NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO AUTH <user> <pass> option can be used to authenticate the client and select the RESP protocol version at the same time")
-	errWrongPass     = resp.Err("WRONGPASS invalid username-password pair or user is disabled.")
-	errNoPassword    = resp.Err("ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?")
-	errNoProto       = resp.Err("NOPROTO unsupported protocol version")
-	errProtoInteger  = resp.Err("ERR Protocol version is not an integer or out of range")
-	errSyntax        = reply.Syntax
-	errNotInteger    = reply.NotInteger
-	errDBIndex       = resp.Err("ERR DB index is out of range")
-	errMaxClients    = resp.Err("ERR max number of clients reached")
-	errFull          = spec.ErrorID("disk-full+").Reply()
-	errRemoved       = spec.ErrorID("node-removed").Reply()
-	errDiverged      = spec.ErrorID("node-diverged").Reply()
-	errClientName    = resp.Err("ERR Client names cannot contain spaces, newlines or special characters.")
-	errNoSuchClient  = resp.Err("ERR No such client")
-	errUnblocked     = resp.Err("UNBLOCKED client unblocked via CLIENT UNBLOCK")
-	errUnblockReason = resp.Err("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR")
-	errKillID        = resp.Err("ERR client-id should be greater than 0")
-	errListID        = resp.Err("ERR Invalid client ID")
+	errNoAuth       = resp.Err("NOAUTH Authentication required.")
+	errHelloNoAuth  = resp.Err("NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO AUTH <user> <pass> option can be used to authenticate the client and select the RESP protocol version at the same time")
+	errWrongPass    = resp.Err("WRONGPASS invalid username-password pair or user is disabled.")
+	errNoPassword   = resp.Err("ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?")
+	errNoProto      = resp.Err("NOPROTO unsupported protocol version")
+	errProtoInteger = resp.Err("ERR Protocol version is not an integer or out of range")
+	errSyntax       = reply.Syntax
+	errNotInteger   = reply.NotInteger
+	errFull         = spec.ErrorID("disk-full+").Reply()
+	errRemoved      = spec.ErrorID("node-removed").Reply()
+	errDiverged     = spec.ErrorID("node-diverged").Reply()
+	errUnblocked    = resp.Err("UNBLOCKED client unblocked via CLIENT UNBLOCK")
 )
 
 func (s *Server) notDone(err error) resp.Value { return reply.NotDone(s.opts.Backend, err) }
 
 func (s *Server) loading() resp.Value { return reply.Loading(s.opts.Backend) }
-
-func errLongName(what string) resp.Value {
-	return spec.ErrorID("too-long").Reply(what, maxClientName)
-}
 
 func errConfigUnknown(name []byte) resp.Value {
 	return resp.Err(fmt.Sprintf("ERR Unknown option or number of arguments for CONFIG SET - '%s'", reply.Shown(name, reply.MaxShown)))
@@ -71,22 +60,6 @@ func errMoved(addr string) resp.Value { return resp.Err("MOVED 0 " + addr) }
 
 func errHelloOption(option []byte) resp.Value {
 	return resp.Err(fmt.Sprintf("ERR Syntax error in HELLO option '%s'", reply.Shown(option, reply.MaxShown)))
-}
-
-func errSetInfo(option []byte) resp.Value {
-	return resp.Err(fmt.Sprintf("ERR Unrecognized option '%s'", reply.Shown(option, reply.MaxShown)))
-}
-
-func errSetInfoValue(option []byte) resp.Value {
-	return resp.Err("ERR " + string(option) + " cannot contain spaces, newlines or special characters.")
-}
-
-func errClientType(kind []byte) resp.Value {
-	return resp.Err(fmt.Sprintf("ERR Unknown client type '%s'", reply.Shown(kind, reply.MaxShown)))
-}
-
-func errNoSuchUser(name []byte) resp.Value {
-	return resp.Err(fmt.Sprintf("ERR No such user '%s'", reply.Shown(name, reply.MaxShown)))
 }
 
 func errSubscriber(spec *spec.Row) resp.Value {

@@ -26,6 +26,6 @@ func (s *session) refusesWrites(r *command.Row) bool {
 	if !s.srv.readOnly.Load() || r.Command == nil || !r.Command.Changes() {
 		return false
 	}
-	_, err := s.srv.opts.Backend.CatchUp(s.ctx, true) // another node may have acknowledged a promotion
+	_, err := s.srv.opts.Backend.CatchUp(s.Ctx, true) // another node may have acknowledged a promotion
 	return err == nil && s.srv.readOnly.Load()
 }

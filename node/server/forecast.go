@@ -44,9 +44,9 @@ func (s *session) hold(question func() budget.Question, replies []resp.Value) (s
 		s.srv.forecast.Record(question(), size)
 	}
 	if small {
-		s.usage.Set(budget.Expected, 0)
-	} else if n := replyCopies*size + s.out.Len(); !s.tryTake(budget.Expected, n) {
-		s.usage.Set(budget.Expected, n) // they exist already
+		s.Usage.Set(budget.Expected, 0)
+	} else if n := replyCopies*size + s.Out.Len(); !s.tryTake(budget.Expected, n) {
+		s.Usage.Set(budget.Expected, n) // they exist already
 	}
 	return size
 }
@@ -78,6 +78,6 @@ func (tx *transaction) question() (q budget.Question) {
 }
 
 func (b *blocked) question() (q budget.Question) {
-	q.Add(b.row.Name, func() (script, key []byte) { return about(b.row, b.args) })
+	q.Add(b.Row.Name, func() (script, key []byte) { return about(b.Row, b.Args) })
 	return q
 }

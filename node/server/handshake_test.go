@@ -119,7 +119,7 @@ func TestNoTLS(t *testing.T) {
 		t.Fatal(err)
 	}
 	probe.Close()
-	eventually(t, "the probe has gone", func() bool { return f.conns.total() == 0 })
+	eventually(t, "the probe has gone", func() bool { return f.conns.Total() == 0 })
 	if n := f.counts.Handshakes.Load(); n != 2 {
 		t.Errorf("%d failures, with the probe", n)
 	}

@@ -2,9 +2,7 @@ package server
 
 import (
 	"strings"
-	"time"
 
-	"github.com/trivetdb/trivet/node/server/internal/budget"
 	"github.com/trivetdb/trivet/node/server/internal/info"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -24,7 +22,7 @@ func (s *Server) newReporter() *info.Reporter {
 		Spooled: s.opts.Spool.Bytes,
 		Backend: o.Backend, Counts: &s.counts, Settings: &s.settings, Hub: &s.hub, Tracked: &s.tracked, ACLLog: &s.aclLog, Usage: s.usage,
 		Version: o.Version, RunID: o.RunID, RedisAddr: o.RedisAddr, ClassicAddr: o.ClassicAddr, Redirect: o.Redirect, Views: o.Views,
-		RedisVersion: s.redisVersion, Listeners: s.conns.addresses, Connections: s.conns.count, Clients: s.census, Returned: s.pops.Returned,
+		RedisVersion: s.redisVersion, Clients: s.conns, MaxClients: s.maxClients, Returned: s.pops.Returned,
 		HoldsJobs: s.popGate.closed,
 	})
 }
@@ -33,45 +31,5 @@ func (s *Server) newReporter() *info.Reporter {
 // none of its addresses is one. If its writes are forwarded, any node will do, so this one says that
 // it leads.
 func (s *session) insists() bool {
-	return !s.followsMoved() && strings.HasPrefix(s.who.libName, "Glide")
-}
-
-// activeTime is how long a client counts as active after it has sent something, as in Redis.
-const activeTime = 512 * time.Millisecond
-
-// census counts the clients for INFO. It asks the other members for theirs.
-func (s *Server) census() info.Clients {
-	own := s.clientCounts()
-	others, silent := s.otherCounts()
-	answers := append([]resp.Value{own}, others...)
-	all := sums(answers)
-	c := info.Clients{
-		Connected: all.Elems[0].Int, Blocked: all.Elems[1].Int, BlockingKeys: distinctAt(answers, 2), BlockingNoKey: distinctAt(answers, 3),
-		NodeConnected: own.Elems[0].Int, NodeBlocked: own.Elems[1].Int, Limit: s.maxClients(),
-	}
-	c.UnpausedNodes = unpausedIn(answers) + silent
-	c.Paused, c.PausedFor = s.pause.left()
-	keys, since := map[watchedKey]bool{}, time.Now().Add(-activeTime).UnixMilli()
-	for _, se := range s.conns.list() {
-		c.MaxInput = max(c.MaxInput, se.gauges.buffer.Load(), se.usage.Get(budget.Requests))
-		c.MaxOutput = max(c.MaxOutput, int64(se.out.Len()))
-		if b := se.blocked.Load(); b != nil && !b.until.IsZero() {
-			c.Timed++
-		}
-		watched := se.gauges.watchedKeys()
-		for _, w := range watched {
-			keys[w.watchedKey] = true
-		}
-		if len(watched) > 0 {
-			c.Watchers++
-		}
-		if se.gauges.subscribes() {
-			c.Subscribers++
-		}
-		if se.gauges.active.Load() >= since {
-			c.Active++
-		}
-	}
-	c.WatchedKeys = len(keys)
-	return c
+	return !s.followsMoved() && strings.HasPrefix(s.Who.LibName, "Glide")
 }

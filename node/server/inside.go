@@ -1,9 +1,11 @@
 package server
 
 import (
+	"cmp"
 	"net"
 
 	"github.com/trivetdb/trivet/fsm/acl"
+	"github.com/trivetdb/trivet/node/server/internal/client"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -34,18 +36,14 @@ func (v visit) RemoteAddr() net.Addr { return v.From }
 // LocalAddr implements net.Conn.
 func (v visit) LocalAddr() net.Addr { return v.At }
 
-// visitorName is the name of these connections in CLIENT LIST.
-const visitorName = "console"
-
 // welcome sets up the session of a visitor.
 func (s *session) welcome(v Visitor) {
-	s.who.dialect, s.who.name = resp.RESP3, visitorName
-	s.visitor, s.sender.barred = true, true
+	s.Who.Dialect, s.Who.Name = resp.RESP3, client.VisitorName
+	s.Visitor, s.sender.barred = true, true
 	if v.User != "" {
-		s.who.user = v.User
 		s.trust(true)
 	}
-	s.actAs(s.who.user)
+	s.Become(cmp.Or(v.User, acl.Default))
 }
 
 // Refusals returns for each command why ACL rules keep a user from it, "" for not at all.

@@ -48,7 +48,7 @@ func (s *session) logJobAction(a jobAction, reply resp.Value) {
 	case len(reply.Elems) >= 2:
 		jobs, outcome = reply.Elems[0].Int, cmp.Or(errorCode(reply.Elems[1].Str), "ok")
 	}
-	attrs := append([]any{"user", s.who.user, "client", s.conn.RemoteAddr().String(), "db", s.who.db}, a.attrs...)
+	attrs := append([]any{"user", s.Who.User, "client", s.Net.RemoteAddr().String(), "db", s.Who.DB}, a.attrs...)
 	s.srv.log.Info("job action", append(attrs, "jobs", jobs, "outcome", outcome)...)
 }
 

@@ -18,11 +18,11 @@ type largeJob struct {
 func (j *largeJob) await(s *session, length int) error {
 	bytes := s.tx.weight() + length
 	if bytes <= surelyFits || bytes > maxJobWrite || s.tx.weight()+s.holds.request > surelyFits || // a batch must not hold its memory
-		s.srv.opts.LargestWrite == nil || !s.who.authed || !s.sender.besideWorker() {
+		s.srv.opts.LargestWrite == nil || !s.Who.Authed || !s.sender.besideWorker() {
 		return nil
 	}
-	s.comeIn()
-	for began := time.Now(); ; s.out.Heard(true) {
+	s.ComeIn()
+	for began := time.Now(); ; s.Out.Heard(true) {
 		switch now, empty := s.srv.opts.LargestWrite(); {
 		case bytes > empty:
 			return nil
@@ -30,11 +30,11 @@ func (j *largeJob) await(s *session, length int) error {
 			j.granted = bytes + surelyFits
 			return nil
 		}
-		if err := cmp.Or(s.submit(), s.out.Flush()); err != nil {
+		if err := cmp.Or(s.submit(), s.Out.Flush()); err != nil {
 			return err
 		}
 		s.remindOfWait(bytes, time.Since(began))
-		if s.ending() || s.out.ClientLeft() || task.Sleep(s.ctx, spacePoll) != nil {
+		if s.Ending() || s.Out.ClientLeft() || task.Sleep(s.Ctx, spacePoll) != nil {
 			return net.ErrClosed
 		}
 	}

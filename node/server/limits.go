@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
-	"github.com/trivetdb/trivet/node/server/internal/counters"
 	"github.com/trivetdb/trivet/node/server/internal/netio"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -18,7 +17,6 @@ type limits struct {
 	latency    atomic.Int64 // latency-monitor-threshold: milliseconds; 0 keeps none
 	aclMaxLen  atomic.Int64 // acllog-max-len: entries
 	replies    atomic.Int64 // client-output-buffer-limit normal: bytes; 0 is no limit
-	messages   atomic.Int64 // client-output-buffer-limit pubsub: the same, also for monitors
 }
 
 // The defaults are Redis's, save for maxReplies: there Redis has no limit.
@@ -38,7 +36,7 @@ func (s *Server) Configure(settings *fsm.Settings) {
 	}
 	normal, messages := settings.BufferLimits(maxReplies, maxUnsent)
 	s.limits.replies.Store(int64(min(normal, 1<<62)))
-	s.limits.messages.Store(int64(min(messages, 1<<62)))
+	s.conns.MaxMessages.Store(int64(min(messages, 1<<62)))
 	s.limits.aclMaxLen.Store(min(settings.Int("acllog-max-len", defaultACLMaxLen), fsm.MaxDenied))
 	s.usage.SetLimit(settings.Int("maxmemory-clients", s.opts.ClientMemory))
 	s.limits.slowerThan.Store(settings.Int("slowlog-log-slower-than", defaultSlowerThan))
@@ -62,41 +60,9 @@ func (s *Server) maxClients() int {
 // idleCheck is how often idle clients and late newcomers are looked for.
 const idleCheck = 200 * time.Millisecond
 
-// endIdleClients closes the connections of newcomers that are late, and of clients that
-// were silent for longer than the setting timeout. As in Redis, that does not apply to
-// blocked clients and subscribers.
-func (s *Server) endIdleClients() {
-	for se := s.conns.takeNewcomer(s.opts.GuestTime); se != nil; se = s.conns.takeNewcomer(s.opts.GuestTime) {
-		se.endFor(counters.EndedAsNewcomer)
-	}
-	limit := time.Duration(s.settings.Load().Int("timeout", 0)) * time.Second
-	if limit == 0 {
-		return
-	}
-	for _, se := range s.conns.list() {
-		if since := se.gauges.idle.Load(); since != 0 && time.Since(time.UnixMilli(since)) > limit {
-			se.kill()
-		}
-	}
-}
-
-// endFor disconnects a client that takes too much. Any goroutine may call it. Only the first
-// reason counts.
-func (s *session) endFor(why counters.EndReason) {
-	if !s.usage.End() {
-		return
-	}
-	s.srv.counts.Ended[why].Add(1)
-	s.srv.log.Warn("closing a client's connection because it has reached a limit; see docs/limits.md", "client", s.id, "addr", s.conn.RemoteAddr(), "why", counters.EndReasonNames[why])
-	s.out.GiveUp()
-}
-
-// EndForPatterns implements pubsub.Subscriber.
-func (s *session) EndForPatterns() { s.endFor(counters.EndedByPatterns) }
-
 // workLimit returns the fsm.Group.WorkLimit for the session's writes.
 func (s *session) workLimit() int {
-	if n := s.srv.settings.Load().WorkLimit(s.who.user); n > 0 && fsm.FeatureWorkLimits.On(s.srv.opts.Backend.Level()) {
+	if n := s.srv.settings.Load().WorkLimit(s.Who.User); n > 0 && fsm.FeatureWorkLimits.On(s.srv.opts.Backend.Level()) {
 		return n
 	}
 	return 0
@@ -109,7 +75,7 @@ const maxRequest = 1 << 30
 // memory for clients, since libraries add a whole backlog with one command.
 func (s *session) requestLimits() resp.Limits {
 	limits := resp.DefaultLimits
-	if total := int(min(s.srv.opts.ClientMemory/3*2, maxRequest)); total > limits.Total && !s.classic {
+	if total := int(min(s.srv.opts.ClientMemory/3*2, maxRequest)); total > limits.Total && !s.Classic {
 		limits.Args, limits.Total = total/(limits.Total/limits.Args), total
 	}
 	return limits

@@ -112,7 +112,7 @@ func TestClientKill(t *testing.T) {
 	e := victim()
 	me.ask("CLIENT KILL TYPE pubsub", ":0\r\n")
 	me.ask("CLIENT KILL MAXAGE 1000", ":0\r\n")
-	eventually(t, "only two clients", func() bool { return f.conns.total() == 2 })
+	eventually(t, "only two clients", func() bool { return f.conns.Total() == 2 })
 	me.ask("CLIENT KILL TYPE NORMAL SKIPME no", ":2\r\n")
 	e.closed()
 	me.closed()

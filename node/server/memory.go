@@ -2,7 +2,6 @@ package server
 
 import (
 	"net"
-	"sync/atomic"
 	"time"
 
 	"github.com/trivetdb/trivet/fsm/spec"
@@ -18,24 +17,19 @@ import (
 type holdings struct {
 	request int // bytes that were admitted for the request at hand
 	upload  upload
-	job     largeJob     // of the request or transaction at hand
-	refusal resp.Value   // of the request that is being skipped
-	kept    int          // bytes of its transaction and channels when they were last admitted
-	queue   int          // bytes that are reserved for its transaction
-	silent  atomic.Int64 // since when it waits for a client that holds memory, in Unix nanoseconds; else 0
-	urgent  atomic.Bool  // its client must read in time, even if nobody waits for memory
+	job     largeJob   // of the request or transaction at hand
+	refusal resp.Value // of the request that is being skipped
+	kept    int        // bytes of its transaction and channels when they were last admitted
+	queue   int        // bytes that are reserved for its transaction
 }
-
-// exempt reports whether the client neither waits for memory nor is ended for it.
-func (s *session) exempt() bool { return s.operator || s.gauges.noEvict.Load() }
 
 // tryTake counts so many bytes for a use unless the client has to wait for them.
 func (s *session) tryTake(use budget.Use, n int) bool {
-	if s.exempt() {
-		s.usage.Set(use, n)
+	if s.Exempt() {
+		s.Usage.Set(use, n)
 		return true
 	}
-	return s.usage.TryTake(use, n)
+	return s.Usage.TryTake(use, n)
 }
 
 // take is tryTake that waits. The session must have no slot for reads. The error ends it.
@@ -43,12 +37,12 @@ func (s *session) take(use budget.Use, n int) error {
 	if s.tryTake(use, n) {
 		return nil
 	}
-	return s.takeUntil(use, n, s.ctx.Done())
+	return s.takeUntil(use, n, s.Ctx.Done())
 }
 
 // takeUntil is the wait of take. It fails if cancel fires.
 func (s *session) takeUntil(use budget.Use, n int, cancel <-chan struct{}) error {
-	if err := s.out.Flush(); err != nil {
+	if err := s.Out.Flush(); err != nil {
 		return err
 	}
 	began := time.Now()
@@ -62,9 +56,9 @@ func (s *session) takeUntil(use budget.Use, n int, cancel <-chan struct{}) error
 // takeUnless waits for memory until cancel fires, and reports whether it got it. That time is not held
 // against the client, which may be unable to read before it has sent everything.
 func (s *session) takeUnless(use budget.Use, n int, cancel <-chan struct{}) bool {
-	defer s.out.Heard(true)
-	s.usage.Urge(s.sender.works() || s.tx.signed || s.holds.upload.urgent())
-	return s.usage.Take(use, n, cancel)
+	defer s.Out.Heard(true)
+	s.Usage.Urge(s.sender.works() || s.tx.signed || s.holds.upload.urgent())
+	return s.Usage.Take(use, n, cancel)
 }
 
 // admitRequest is the reader's resp.Reader.Admit.
@@ -72,21 +66,21 @@ func (s *session) admitRequest(length, memory int) error {
 	if err := s.checkRequest(length); err != nil {
 		return err
 	}
-	if !s.who.authed { // a stranger gets no turn
+	if !s.Who.Authed { // a stranger gets no turn
 		s.holds.request = memory
-		if s.usage.Set(budget.Requests, s.inputBytes()); s.usage.Short() {
-			s.endFor(counters.EndedByMemory)
+		if s.Usage.Set(budget.Requests, s.inputBytes()); s.Usage.Short() {
+			s.EndFor(counters.EndedByMemory)
 			return net.ErrClosed
 		}
 		return nil
 	}
-	s.comeIn() // a wait is not the client's fault
-	s.holds.upload.rank(s, s.reader.Begun(signArgs))
+	s.ComeIn() // a wait is not the client's fault
+	s.holds.upload.rank(s, s.Reader.Begun(signArgs))
 	if u := &s.holds.upload; length >= lineBytes && u.part == budget.Whole && s.srv.scarce() {
 		u.place.join(&s.srv.popGate.writes)
 	}
 	switch {
-	case s.holds.upload.advance(budget.Requests, memory+s.ahead.Len()):
+	case s.holds.upload.advance(budget.Requests, memory+s.Ahead.Len()):
 		s.growRequest(memory)
 		return nil
 	case s.holds.upload.divert():
@@ -113,7 +107,7 @@ func (s *session) takeRequest(memory int, arriving bool) error {
 	if arriving {
 		take = s.holds.upload.take
 	}
-	if err := take(budget.Requests, memory+s.ahead.Len()); err != nil {
+	if err := take(budget.Requests, memory+s.Ahead.Len()); err != nil {
 		return err
 	}
 	s.growRequest(memory)
@@ -122,24 +116,24 @@ func (s *session) takeRequest(memory int, arriving bool) error {
 
 // growRequest notes what the account has got for the request at hand, and waits for the heap to have that.
 func (s *session) growRequest(memory int) {
-	s.srv.opts.Views.Await(s.ctx, 2*int64(memory-s.holds.request)) // with its copy in the log
+	s.srv.opts.Views.Await(s.Ctx, 2*int64(memory-s.holds.request)) // with its copy in the log
 	s.holds.request = memory
 }
 
 // inputBytes returns the memory of the requests that were read and not carried out.
-func (s *session) inputBytes() int { return s.holds.request + s.ahead.Len() }
+func (s *session) inputBytes() int { return s.holds.request + s.Ahead.Len() }
 
 // releaseRequest gives back the memory of the request at hand, and of its reply.
 func (s *session) releaseRequest() {
 	if g := s.writes.group; g != nil && s.holds.request > 0 { // or the next in line gets the memory of this copy
-		s.usage.Set(budget.Writes, g.Size())
+		s.Usage.Set(budget.Writes, g.Size())
 	}
 	s.holds.upload.end()
 	if s.holds.request = 0; !s.tx.open {
 		s.holds.job = largeJob{}
 	}
-	s.usage.Set(budget.Requests, s.inputBytes())
-	s.usage.Set(budget.Expected, 0)
+	s.Usage.Set(budget.Requests, s.inputBytes())
+	s.Usage.Set(budget.Expected, 0)
 }
 
 // admitKept finds memory for a transaction or for channels, which grow command by command.
@@ -191,54 +185,4 @@ func argBytes(args [][]byte) (n int) {
 		n += len(arg)
 	}
 	return n
-}
-
-// patient implements netio.Config.Patient. A client may be busy for any time, unless it keeps a job from
-// other workers or its session from ending.
-func (s *session) patient() bool {
-	return s.usage.Waits() || !(s.holds.urgent.Load() || s.out.Marked() || s.end.over.Load() || s.ending())
-}
-
-// stalled returns for how long the session has waited for its client in vain. Any goroutine may call it.
-func (s *session) stalled() time.Duration {
-	if s.usage.Waits() {
-		return 0
-	}
-	if d, waiting := s.out.Stalled(); waiting {
-		return d
-	}
-	if since := s.holds.silent.Load(); since != 0 {
-		return time.Since(time.Unix(0, since))
-	}
-	return 0
-}
-
-// endFloodedClients ends the subscribers that are furthest behind whenever unread messages take too much.
-// Those come from the log, which waits for no client.
-func (s *Server) endFloodedClients() {
-	for {
-		select {
-		case <-s.usage.Over():
-		case <-s.ctx.Done():
-			return
-		}
-		s.endFlood()
-	}
-}
-
-// endFlood is also called by those who send messages, so that they cannot outrun it.
-func (s *Server) endFlood() {
-	for s.usage.Flooded() {
-		var last *session
-		most := 0
-		for _, se := range s.conns.list() {
-			if n := se.out.Len() - int(se.usage.Get(budget.Replies)); n > most && se.out.Relays() && !se.exempt() && !se.usage.Ended() {
-				last, most = se, n
-			}
-		}
-		if last == nil {
-			return
-		}
-		last.endFor(counters.EndedByMemory)
-	}
 }

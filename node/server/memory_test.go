@@ -157,8 +157,8 @@ func TestStalledClients(t *testing.T) {
 				if got := infoFields(t, f.dial(f.redis), "INFO stats")["evicted_clients"]; got == "0" {
 					t.Errorf("evicted_clients:%s", got)
 				}
-				for _, se := range f.conns.list() {
-					se.kill()
+				for _, se := range f.conns.List() {
+					se.Kill()
 				}
 			})
 		})
@@ -185,8 +185,8 @@ func TestStallsDoNotAddUp(t *testing.T) {
 			if took := time.Since(began); took < defaultWriteTimeout || (took < stalled*defaultWriteTimeout/3) != quick {
 				t.Errorf("behind %d of %q, a large request took %v", stalled, text, took)
 			}
-			for _, se := range f.conns.list() {
-				se.kill()
+			for _, se := range f.conns.List() {
+				se.Kill()
 			}
 		})
 	}
@@ -211,8 +211,8 @@ func TestRequestsPassUnreadReplies(t *testing.T) {
 			if took := time.Since(began); took > 0 {
 				t.Errorf("%.20q took %v", text, took)
 			}
-			for _, se := range f.conns.list() {
-				se.kill()
+			for _, se := range f.conns.List() {
+				se.Kill()
 			}
 		})
 	}
@@ -242,8 +242,8 @@ func TestUnforeseenReplies(t *testing.T) {
 
 // waits reports whether a client waits for memory.
 func (f *fixture) waits() bool {
-	for _, se := range f.conns.list() {
-		if se.usage.Waits() {
+	for _, se := range f.conns.List() {
+		if se.Usage.Waits() {
 			return true
 		}
 	}

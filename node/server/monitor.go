@@ -64,7 +64,7 @@ const maxShownLine = 4 << 20
 func (s *session) shownLine(args [][]byte) string {
 	var b strings.Builder
 	now := time.Now().UnixMicro()
-	fmt.Fprintf(&b, "%d.%06d [%d %s]", now/1e6, now%1e6, s.who.db, s.conn.RemoteAddr())
+	fmt.Fprintf(&b, "%d.%06d [%d %s]", now/1e6, now%1e6, s.Who.DB, s.Net.RemoteAddr())
 	left := maxShownLine
 	for _, arg := range args {
 		b.WriteByte(' ')
@@ -108,8 +108,8 @@ func monitor(s *session, _ [][]byte) resp.Value {
 		return errMonitorInMulti
 	}
 	if !s.feeds.monitor {
-		s.startPushes()
-		s.holdPushes() // commands are shown after the OK
+		s.StartPushes()
+		s.HoldPushes() // commands are shown after the OK
 		s.feeds.monitor = true
 		s.srv.monitors.add(s)
 		s.say(resp.OK)

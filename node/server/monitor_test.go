@@ -126,7 +126,7 @@ func TestPause(t *testing.T) {
 	if !strings.Contains(list, " flags=b ") {
 		t.Errorf("CLIENT LIST: %s", list)
 	}
-	op.ask(fmt.Sprint("CLIENT UNBLOCK ", f.conns.list()[1].id), ":0\r\n")
+	op.ask(fmt.Sprint("CLIENT UNBLOCK ", f.conns.List()[1].ID), ":0\r\n")
 	op.ask("GET a", "$1\r\n1\r\n")
 	op.ask("CLIENT UNPAUSE", "+OK\r\n")
 	w.expect("+OK\r\n$1\r\n2\r\n")
@@ -143,31 +143,6 @@ func TestPause(t *testing.T) {
 	w.send("PING\r\n")
 	eventually(t, "a client that is held back", func() bool { return f.counts.Blocked.Load() == 1 })
 	w.Close() // is noticed
-	eventually(t, "no client is held back", func() bool { return f.counts.Blocked.Load() == 0 && f.conns.total() == 1 })
+	eventually(t, "no client is held back", func() bool { return f.counts.Blocked.Load() == 0 && f.conns.Total() == 1 })
 	op.send("PING\r\n") // Shutdown ends it
-}
-
-// TestPauseGrows begins pauses while there is one.
-func TestPauseGrows(t *testing.T) {
-	var p pause
-	now := time.Now()
-	b := &blocked{wake: make(chan struct{}, 1)}
-	p.begin(now.Add(time.Hour), true)
-	p.begin(now.Add(time.Minute), false)
-	if !p.hold(b, false) || !b.until.Equal(now.Add(time.Hour)) {
-		t.Errorf("until %v", b.until)
-	}
-	p.end()
-	if b.next != turn || p.on.Load() {
-		t.Error("who is held back was not told")
-	}
-	p.release(b)
-	p.begin(now.Add(-time.Second), true)
-	if p.hold(b, true) || p.on.Load() {
-		t.Error("a pause that is over holds back")
-	}
-	p.begin(now.Add(time.Hour), false)
-	if p.hold(b, false) || !p.hold(b, true) {
-		t.Error("a pause of writes")
-	}
 }

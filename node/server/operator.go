@@ -2,13 +2,13 @@ package server
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"net"
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/internal/backend"
+	"github.com/trivetdb/trivet/node/server/internal/client"
 	"github.com/trivetdb/trivet/node/server/internal/operator"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -25,7 +25,7 @@ func (s *Server) newOperatorService() *operator.Service {
 		Backend: s.opts.Backend, Feeder: s.opts.Feeder, Probe: s.opts.Probe, TLS: s.opts.TLS, Views: s.opts.Views,
 		Log: s.log, Counts: &s.counts, Removed: &s.removed, ReadOnly: &s.readOnly,
 		SentinelName: func() string { return s.parameter(fsm.SentinelName) },
-		Go:           func(f func(context.Context)) { s.conns.running.Go(func() { f(s.ctx) }) },
+		Go:           s.conns.Go,
 	}
 }
 
@@ -37,7 +37,7 @@ func operatorCode() code {
 	for name, run := range operator.Commands() {
 		all[name] = func(s *session, args [][]byte) resp.Value {
 			if s.admin == nil {
-				s.admin = s.srv.admin.NewSession(s.ctx, operatorConn{s})
+				s.admin = s.srv.admin.NewSession(s.Ctx, operatorConn{s})
 			}
 			return run(s.admin, args)
 		}
@@ -49,18 +49,18 @@ func operatorCode() code {
 type operatorConn struct{ s *session }
 
 func (c operatorConn) Fail(err error)       { c.s.call.fault = err }
-func (c operatorConn) Quit()                { c.s.end.quit = true }
-func (c operatorConn) RemoteAddr() net.Addr { return c.s.conn.RemoteAddr() }
+func (c operatorConn) Quit()                { c.s.End.Quit = true }
+func (c operatorConn) RemoteAddr() net.Addr { return c.s.Net.RemoteAddr() }
 func (c operatorConn) Settle() bool         { return c.s.settle() }
 func (c operatorConn) RepliesOff() bool     { return c.s.replies.omits(resp.Simple) }
-func (c operatorConn) CanDetach() bool      { return !c.s.visitor && !c.s.feeds.any() && !c.s.feeds.monitor }
+func (c operatorConn) CanDetach() bool      { return !c.s.Visitor && !c.s.feeds.any() && !c.s.feeds.monitor }
 
 func (c operatorConn) MarkLeaderAware() {
-	c.s.who.set(func(who *identity) { who.leaderAware = true })
+	c.s.Set(func(who *client.Identity) { who.LeaderAware = true })
 }
 
 func (c operatorConn) Read(command *fsm.Command, args [][]byte) (resp.Value, error) {
-	return c.s.ask(fsm.Request{Command: command, Args: args, DB: c.s.who.db})
+	return c.s.ask(fsm.Request{Command: command, Args: args, DB: c.s.Who.DB})
 }
 
 func (c operatorConn) Permit(name string) resp.Value {
@@ -68,15 +68,15 @@ func (c operatorConn) Permit(name string) resp.Value {
 }
 
 func (c operatorConn) Send(v resp.Value) error {
-	c.s.holds.urgent.Store(true) // it may hold a frozen view
-	c.s.out.Push(v, c.s.who.dialect)
+	c.s.Urgent.Store(true) // it may hold a frozen view
+	c.s.Out.Push(v, c.s.Who.Dialect)
 	return c.s.flush()
 }
 
 func (c operatorConn) Detach(args [][]byte) (net.Conn, error) {
 	c.s.call.keep(args)
-	c.s.holds.urgent.Store(true)
-	return c.s.conn, errors.Join(c.s.flush(), c.s.out.Drain())
+	c.s.Urgent.Store(true)
+	return c.s.Net, errors.Join(c.s.flush(), c.s.Out.Drain())
 }
 
 // SwitchMaster tells subscribers that the leadership went from one node to another, as

@@ -15,8 +15,8 @@ func (s *session) outgoing(r *command.Row, args [][]byte, users **acl.Users) (*f
 	case r.ChangesUsers:
 		args, fail := s.srv.checkUsers(r, args, users)
 		return r.Command, args, fail
-	case s.grants.user != nil || s.who.user != acl.Default:
-		c, args := fsm.As(s.who.user, r.Command, args)
+	case s.grants.user != nil || s.Who.User != acl.Default:
+		c, args := fsm.As(s.Who.User, r.Command, args)
 		return c, args, resp.Nil
 	}
 	return r.Command, args, resp.Nil

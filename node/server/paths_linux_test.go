@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/trivetdb/trivet/node/server/internal/client"
 	"github.com/trivetdb/trivet/test/certs"
 	"github.com/trivetdb/trivet/transport"
 )
@@ -120,7 +121,7 @@ func startProxy(t *testing.T, to string) (addr string) {
 type worker struct {
 	*wire
 	socket  halfCloser // beneath TLS
-	session *session
+	session *client.Conn
 }
 
 type halfCloser interface {
@@ -139,7 +140,7 @@ func (w *workplace) connect() *worker {
 		conn = tls.Client(socket, w.secure)
 	}
 	k := &worker{wire: wireOf(w.t, conn), socket: socket.(halfCloser)}
-	k.session = w.conns.find(k.value("CLIENT ID").Int)
+	k.session = w.conns.Find(k.value("CLIENT ID").Int)
 	k.ask("PING", "+PONG\r\n")
 	return k
 }
@@ -160,7 +161,7 @@ func control(t testing.TB, conn net.Conn, f func(fd int) error) {
 func (k *worker) awaitHangUp() {
 	eventually(k.t, "the end of the worker's stream", func() bool {
 		events := []unix.PollFd{{Events: unix.POLLRDHUP}}
-		control(k.t, k.session.conn, func(fd int) error {
+		control(k.t, k.session.Net, func(fd int) error {
 			events[0].Fd = int32(fd)
 			unix.Poll(events, 0)
 			return nil
@@ -174,7 +175,7 @@ func (w *workplace) awaitOutcome(workers ...*worker) {
 	w.t.Helper()
 	eventually(w.t, "the outcome of all pops", func() (known bool) {
 		for _, k := range workers {
-			if w.conns.find(k.session.id) != nil {
+			if w.conns.Find(k.session.ID) != nil {
 				return false
 			}
 		}

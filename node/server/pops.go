@@ -28,13 +28,13 @@ func (s *session) popNumber(r *command.Row, args [][]byte) uint64 {
 
 // mayPop reports whether a command's reply can carry elements that it has removed.
 func (s *session) mayPop(r *command.Row) bool {
-	return r.Flags&(spec.Write|spec.Logged) != 0 && fsm.Delivers(r.Command) && !s.classic
+	return r.Flags&(spec.Write|spec.Logged) != 0 && fsm.Delivers(r.Command) && !s.Classic
 }
 
 // awaitTracking holds a pop until the node knows whether the cluster's level lets it be tracked.
 // A node that has just started does not, and would send a pop that a broken connection loses.
 func (s *session) awaitTracking() resp.Value {
-	if _, err := s.srv.opts.Backend.CatchUp(s.ctx, false); err != nil {
+	if _, err := s.srv.opts.Backend.CatchUp(s.Ctx, false); err != nil {
 		return s.srv.loading()
 	}
 	return resp.Nil
@@ -53,7 +53,7 @@ func (s *session) tracksPops(r *command.Row, args [][]byte) bool {
 	for _, at := range r.KeysOf(args) {
 		keys = append(keys, args[at])
 	}
-	return settings.Returns(s.who.user, keys)
+	return settings.Returns(s.Who.User, keys)
 }
 
 // brings turns the reply to a numbered command into what the client gets, and notes that the next
@@ -147,7 +147,7 @@ func (b *popBatch) add(s *session, popped []uint64) {
 	if b.last = 0; b.open && len(b.numbers) < maxSpoiled {
 		b.numbers = append(b.numbers, popped...)
 	}
-	s.srv.pops.Watch(s.out, popped)
+	s.srv.pops.Watch(s.Out, popped)
 }
 
 // spoil has the pipeline's jobs return, because libraries discard all replies if one is an error.
@@ -160,26 +160,26 @@ func (b *popBatch) spoil(s *session) {
 }
 
 func (b *popBatch) begin(s *session) {
-	if !b.open && (s.pipelined > 0 || len(s.writes.rows) > 1 || s.reader.Buffered() > 0) {
+	if !b.open && (s.pipelined > 0 || len(s.writes.rows) > 1 || s.Reader.Buffered() > 0) {
 		b.open = true
-		s.out.BeginPipeline()
+		s.Out.BeginPipeline()
 	}
 }
 
 // answered is called before the next read, also by a client that is blocked. A read of a few has not cut a pipeline.
 func (b *popBatch) answered(s *session, commands int) {
 	const few = 32
-	if b.open && s.blocked.Load() == nil && (commands <= few || s.reader.Buffered() == 0 && !s.ahead.Any() && !s.out.HasInput()) {
+	if b.open && s.Blocked.Load() == nil && (commands <= few || s.Reader.Buffered() == 0 && !s.Ahead.Any() && !s.Out.HasInput()) {
 		if *b = (popBatch{numbers: b.numbers[:0]}); cap(b.numbers) > few {
 			b.numbers = nil
 		}
-		s.out.EndPipeline()
+		s.Out.EndPipeline()
 	}
 }
 
 // abort has the pipeline's jobs return, because the session ends without answering the rest.
 func (b *popBatch) abort(s *session) {
 	if b.open {
-		s.out.GiveUp()
+		s.Out.GiveUp()
 	}
 }

@@ -78,7 +78,7 @@ func TestProtectedModeUnsettled(t *testing.T) {
 	behind := make(chan struct{})
 	f.node.set(func() { f.node.behind = behind })
 	w := dial(t, f.afar(false))
-	eventually(t, "a client that waits", func() bool { return f.conns.total() == 1 })
+	eventually(t, "a client that waits", func() bool { return f.conns.Total() == 1 })
 	users, fault := f.users.get().Edit("default", []string{"resetpass", ">secret"}, vocabulary{f.table})
 	if fault != "" {
 		t.Fatal(fault)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/node/server/internal/client"
 	"github.com/trivetdb/trivet/node/server/internal/command"
 	"github.com/trivetdb/trivet/node/server/internal/pubsub"
 	"github.com/trivetdb/trivet/node/server/internal/reply"
@@ -22,11 +23,11 @@ var pubsubCode = code{
 	"UNSUBSCRIBE":          unsubscribe(pubsub.Channel, "unsubscribe"),
 	"PUNSUBSCRIBE":         unsubscribe(pubsub.Pattern, "punsubscribe"),
 	"SUNSUBSCRIBE":         unsubscribe(pubsub.ShardChannel, "sunsubscribe"),
-	"PUBSUB|CHANNELS":      everywhere(listChannels(pubsub.Channel), union),
+	"PUBSUB|CHANNELS":      everywhere(listChannels(pubsub.Channel), client.Union),
 	"PUBSUB|NUMPAT":        everywhere(listPatterns, count),
-	"PUBSUB|NUMSUB":        everywhere(numSub(pubsub.Channel), sums),
-	"PUBSUB|SHARDCHANNELS": everywhere(listChannels(pubsub.ShardChannel), union),
-	"PUBSUB|SHARDNUMSUB":   everywhere(numSub(pubsub.ShardChannel), sums),
+	"PUBSUB|NUMSUB":        everywhere(numSub(pubsub.Channel), client.Sum),
+	"PUBSUB|SHARDCHANNELS": everywhere(listChannels(pubsub.ShardChannel), client.Union),
+	"PUBSUB|SHARDNUMSUB":   everywhere(numSub(pubsub.ShardChannel), client.Sum),
 }
 
 // feeds are what is pushed to a client.
@@ -34,7 +35,6 @@ type feeds struct {
 	subs     subscriptions
 	tracking tracking.Client
 	monitor  bool
-	held     bool // messages wait for replies; see holdPushes
 }
 
 // any reports whether there are subscriptions.
@@ -84,7 +84,7 @@ func (subs *subscriptions) confirm(kind string, name resp.Value, k pubsub.Kind) 
 
 // listens reports whether the client may only change its subscriptions: RESP2 cannot tell
 // a message from a reply.
-func (s *session) listens() bool { return s.who.dialect != resp.RESP3 && s.feeds.any() }
+func (s *session) listens() bool { return s.Who.Dialect != resp.RESP3 && s.feeds.any() }
 
 // receivers is the reply to PUBLISH or SPUBLISH. It counts this node's subscribers only: the
 // others get the message when their nodes apply it.
@@ -96,19 +96,19 @@ func (s *Server) receivers(r *command.Row, args [][]byte) int64 {
 // own.
 func subscribe(k pubsub.Kind, kind string) func(*session, [][]byte) resp.Value {
 	return func(s *session, args [][]byte) resp.Value {
-		if s.srv.limited() && s.srv.full(s.ctx) {
+		if s.srv.limited() && s.srv.full(s.Ctx) {
 			return errOOM
 		}
 		if fail := s.cannotKeep(args); fail.IsError() {
 			return fail
 		}
-		s.startPushes()
-		s.holdPushes() // messages come after the confirmations
+		s.StartPushes()
+		s.HoldPushes() // messages come after the confirmations
 		subs := &s.feeds.subs
 		for _, arg := range args[1:] {
 			name := string(arg)
 			subs.add(k, name)
-			s.srv.hub.Subscribe(k, name, s) // first, since a long confirmation is sent at once
+			s.srv.hub.Subscribe(k, name, &s.Conn) // first, since a long confirmation is sent at once
 			s.say(subs.confirm(kind, resp.Str(name), k))
 		}
 		return noReply
@@ -135,7 +135,7 @@ func unsubscribe(k pubsub.Kind, kind string) func(*session, [][]byte) resp.Value
 			if i > 0 {
 				s.say(confirmation)
 			}
-			s.srv.hub.Unsubscribe(k, name, s)
+			s.srv.hub.Unsubscribe(k, name, &s.Conn)
 			subs.remove(k, name)
 			confirmation = subs.confirm(kind, resp.Str(name), k)
 		}
@@ -147,7 +147,7 @@ func unsubscribe(k pubsub.Kind, kind string) func(*session, [][]byte) resp.Value
 func (s *session) leaveChannels() {
 	for k, names := range s.feeds.subs.names {
 		for name := range names {
-			s.srv.hub.Unsubscribe(pubsub.Kind(k), name, s)
+			s.srv.hub.Unsubscribe(pubsub.Kind(k), name, &s.Conn)
 		}
 	}
 	s.feeds.subs = subscriptions{}
@@ -180,7 +180,7 @@ func listPatterns(s *session, _ [][]byte) resp.Value {
 
 // count returns how many different names there are in lists.
 func count(replies []resp.Value) resp.Value {
-	return resp.Int(int64(len(union(replies).Elems)))
+	return resp.Int(int64(len(client.Union(replies).Elems)))
 }
 
 func numSub(k pubsub.Kind) func(*session, [][]byte) resp.Value {
@@ -218,7 +218,7 @@ func (s *Server) missed(why string) {
 	}
 	s.counts.Missed.Add(uint64(len(subscribers)))
 	for _, se := range subscribers {
-		se.(*session).leave()
+		se.(*client.Conn).Leave()
 	}
 	s.log.Warn("disconnecting all subscribers because they missed messages", "clients", len(subscribers), "why", why)
 }

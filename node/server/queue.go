@@ -23,20 +23,20 @@ var queueCode = code{
 func (s *Server) Flowed(now int64, flows []fsm.Flow) { s.flows.Add(now, flows) }
 
 func queueInfo(s *session, args [][]byte) resp.Value {
-	now, err := s.srv.opts.Backend.CatchUp(s.ctx, false)
+	now, err := s.srv.opts.Backend.CatchUp(s.Ctx, false)
 	if err != nil {
 		s.call.fault = err
 		return noReply
 	}
-	jobs, err := s.srv.opts.Backend.Read(s.ctx, JobsOf(s.who.db, args[2]), false)
+	jobs, err := s.srv.opts.Backend.Read(s.Ctx, JobsOf(s.Who.DB, args[2]), false)
 	if err != nil {
 		s.call.fault = err
 		return noReply
 	}
-	flow, known := s.srv.flows.Of(now, s.who.db, string(args[2]))
+	flow, known := s.srv.flows.Of(now, s.Who.DB, string(args[2]))
 	if !known {
 		// A list that came from a snapshot has waited at least since the node started.
-		length, err := s.srv.opts.Backend.Read(s.ctx, fsm.Request{Command: listLength, Args: [][]byte{nil, args[2]}, DB: s.who.db}, false)
+		length, err := s.srv.opts.Backend.Read(s.Ctx, fsm.Request{Command: listLength, Args: [][]byte{nil, args[2]}, DB: s.Who.DB}, false)
 		if known = err == nil && length.Kind == resp.Integer && length.Int > 0; known {
 			flow.Oldest = time.Since(s.srv.counts.Started)
 		}
@@ -60,11 +60,11 @@ func queueHistory(s *session, args [][]byte) resp.Value {
 		}
 		span = time.Duration(min(n, int64(span/time.Second))) * time.Second
 	}
-	if err := s.srv.Settle(s.ctx); err != nil { // a node that has just started may not know the users yet
+	if err := s.srv.Settle(s.Ctx); err != nil { // a node that has just started may not know the users yet
 		return s.srv.loading()
 	}
-	h := s.srv.opts.Queues.History(s.who.db, string(args[2]), string(args[3]), span, func(command []string) bool {
-		return s.srv.Refusals(s.who.user, [][]string{command})[0] == ""
+	h := s.srv.opts.Queues.History(s.Who.DB, string(args[2]), string(args[3]), span, func(command []string) bool {
+		return s.srv.Refusals(s.Who.User, [][]string{command})[0] == ""
 	})
 	if h == nil {
 		return resp.Nil
@@ -81,13 +81,13 @@ func queueList(s *session, args [][]byte) resp.Value {
 	if s.srv.opts.Catalog == nil {
 		return resp.Nil
 	}
-	if _, err := s.srv.opts.Backend.Leader(s.ctx); err != nil || s.srv.Settle(s.ctx) != nil { // its counts could be of any age
+	if _, err := s.srv.opts.Backend.Leader(s.Ctx); err != nil || s.srv.Settle(s.Ctx) != nil { // its counts could be of any age
 		return s.srv.loading()
 	}
 	if _, err := s.ask(JobsOf(0, nil)); err != nil { // the state is then as fresh as for the client's other reads
 		return s.srv.loading()
 	}
-	refusal := func(command []string) string { return s.srv.Refusals(s.who.user, [][]string{command})[0] }
+	refusal := func(command []string) string { return s.srv.Refusals(s.Who.User, [][]string{command})[0] }
 	if why := refusal([]string{"SCAN", "0"}); why != "" {
 		return resp.Err("NOPERM " + why)
 	}
@@ -95,7 +95,7 @@ func queueList(s *session, args [][]byte) resp.Value {
 	for i := range options {
 		options[i] = string(args[2+i])
 	}
-	v, err := s.srv.opts.Catalog.Answer(s.ctx, options, func(command []string) bool { return refusal(command) == "" })
+	v, err := s.srv.opts.Catalog.Answer(s.Ctx, options, func(command []string) bool { return refusal(command) == "" })
 	if err != nil {
 		return resp.Err("ERR " + err.Error())
 	}
@@ -142,7 +142,7 @@ func (s *Server) keepHistory() {
 				times.Add(h)
 			}
 		}
-		s.history.Add(now, s.counts.Commands.Load(), times, int64(s.conns.total()), memory.ReadHeap().Used)
+		s.history.Add(now, s.counts.Commands.Load(), times, int64(s.conns.Total()), memory.ReadHeap().Used)
 		select {
 		case now = <-ticker.C:
 		case <-s.ctx.Done():

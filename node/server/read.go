@@ -87,7 +87,7 @@ func (s *session) read(r *command.Row, args [][]byte) (resp.Value, error) {
 		} else if need == 0 {
 			need = limit / 2
 		}
-		if err := s.take(budget.Expected, need+s.out.Len()); err != nil {
+		if err := s.take(budget.Expected, need+s.Out.Len()); err != nil {
 			return resp.Nil, err
 		}
 		s.reads.room = max(s.reads.room, need)
@@ -100,7 +100,7 @@ func (s *session) readLong(r *command.Row, args [][]byte, limit int) (resp.Value
 	if err := s.take(budget.Expected, 2*limit); err != nil {
 		return resp.Nil, err
 	}
-	if !s.srv.longReads.enter(s.ctx) {
+	if !s.srv.longReads.enter(s.Ctx) {
 		return resp.Nil, ErrNoLeader
 	}
 	defer s.srv.longReads.leave()
@@ -112,10 +112,10 @@ func (s *session) readLong(r *command.Row, args [][]byte, limit int) (resp.Value
 func (s *session) keepRead(v *resp.Value, size readSize) bool {
 	n, small := budget.Size(v), s.srv.usage.Small()
 	if n >= small {
-		n += s.out.Len()
+		n += s.Out.Len()
 	}
-	if size == longRead || n < small || int64(n) <= s.usage.Get(budget.Expected) {
-		s.usage.Set(budget.Expected, n)
+	if size == longRead || n < small || int64(n) <= s.Usage.Get(budget.Expected) {
+		s.Usage.Set(budget.Expected, n)
 		return true
 	}
 	if s.tryTake(budget.Expected, n) {
@@ -128,8 +128,8 @@ func (s *session) keepRead(v *resp.Value, size readSize) bool {
 // readUpTo answers a read of at most that size.
 func (s *session) readUpTo(size readSize, r *command.Row, args [][]byte) (resp.Value, error) {
 	s.reads.lookups, s.reads.dropped = fsm.Lookups{}, 0
-	req := fsm.Request{Command: r.Command, Args: args, DB: s.who.db, Lookups: &s.reads.lookups, Scratch: &s.reads.scratch, Modest: size < longRead}
-	req.WorkLimit, req.Peers = s.srv.settings.Load().WorkLimit(s.who.user), cap(s.srv.reads)
+	req := fsm.Request{Command: r.Command, Args: args, DB: s.Who.DB, Lookups: &s.reads.lookups, Scratch: &s.reads.scratch, Modest: size < longRead}
+	req.WorkLimit, req.Peers = s.srv.settings.Load().WorkLimit(s.Who.User), cap(s.srv.reads)
 	switch size {
 	case lightRead:
 		req.Light = netio.FlushAt
@@ -137,7 +137,7 @@ func (s *session) readUpTo(size readSize, r *command.Row, args [][]byte) (resp.V
 		req.Light = s.reads.room
 	}
 	if s.grants.user != nil {
-		req.User = s.who.user
+		req.User = s.Who.User
 	}
 	if s.feeds.tracking.On {
 		s.trackRead(&req)
@@ -147,7 +147,7 @@ func (s *session) readUpTo(size readSize, r *command.Row, args [][]byte) (resp.V
 	if r.RunsLua() {
 		v, err = s.readLua(r, req)
 	} else {
-		keys := s.reads.ahead.keys(s.reader, s.pipelined)
+		keys := s.reads.ahead.keys(s.Reader, s.pipelined)
 		if keys != nil {
 			req.Upcoming = *keys
 		}
@@ -163,7 +163,7 @@ func (s *session) readUpTo(size readSize, r *command.Row, args [][]byte) (resp.V
 	if n := s.reads.lookups.Misses; n > 0 {
 		s.srv.counts.Misses.Add(n)
 	}
-	if err != nil && !errors.Is(err, ErrNoLeader) && s.ctx.Err() == nil {
+	if err != nil && !errors.Is(err, ErrNoLeader) && s.Ctx.Err() == nil {
 		s.srv.log.Warn("a read failed, so its client is disconnected", "err", err)
 	}
 	return v, err
@@ -175,15 +175,15 @@ func tooLarge(v resp.Value) bool { return v.Kind == resp.Error && v.Str == fsm.T
 // ask reads from the node's state, linearizably if the client wants that. Unlike read it
 // takes no slot and counts nothing, which is right for small internal reads.
 func (s *session) ask(req fsm.Request) (resp.Value, error) {
-	if s.who.linearizable && !s.reads.fresh {
+	if s.Who.Linearizable && !s.reads.fresh {
 		if err := s.catchUp(); err != nil {
 			return resp.Nil, err
 		}
 	}
-	if s.who.linearizable {
+	if s.Who.Linearizable {
 		req.Now = s.reads.now
 	}
-	return s.srv.opts.Backend.Read(s.ctx, req, false)
+	return s.srv.opts.Backend.Read(s.Ctx, req, false)
 }
 
 // enterReads waits until the state is as the client wants it, and then for a slot. A reader
@@ -192,7 +192,7 @@ func (s *session) enterReads() error {
 	if err := s.catchUp(); err != nil {
 		return err
 	}
-	if !s.srv.reads.enter(s.ctx) {
+	if !s.srv.reads.enter(s.Ctx) {
 		return ErrNoLeader
 	}
 	s.reads.slot = true
@@ -203,8 +203,8 @@ func (s *session) enterReads() error {
 // catchUp waits until the state is as the client wants it. For the linearizable reads of a
 // pipeline it waits once: they all see what was acknowledged before the client sent them.
 func (s *session) catchUp() error {
-	linearizable := s.who.linearizable && !s.reads.fresh
-	now, err := s.srv.opts.Backend.CatchUp(s.ctx, linearizable)
+	linearizable := s.Who.Linearizable && !s.reads.fresh
+	now, err := s.srv.opts.Backend.CatchUp(s.Ctx, linearizable)
 	if err == nil && linearizable {
 		s.reads.fresh, s.reads.now = true, now
 	}

@@ -19,13 +19,13 @@ func (tx *transaction) redundant(s *session) bool {
 	if len(tx.queue) != 1 || len(tx.watched) > 0 || tx.queue[0].row.Name != "SADD" || len(tx.queue[0].args) != 3 {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(s.ctx, proofTimeout)
+	ctx, cancel := context.WithTimeout(s.Ctx, proofTimeout)
 	defer cancel()
-	if s.classic || s.srv.scarce() || s.srv.limited() && s.srv.full(ctx) { // the state may refuse it
+	if s.Classic || s.srv.scarce() || s.srv.limited() && s.srv.full(ctx) { // the state may refuse it
 		return false
 	}
 	has := func(linearizable bool) bool {
-		v, err := s.srv.opts.Backend.Read(ctx, fsm.Request{Command: isMember, Args: tx.queue[0].args, DB: s.who.db}, linearizable)
+		v, err := s.srv.opts.Backend.Read(ctx, fsm.Request{Command: isMember, Args: tx.queue[0].args, DB: s.Who.DB}, linearizable)
 		return err == nil && v.Kind == resp.Integer && v.Int == 1
 	}
 	return has(false) && has(true) // the first saves a new member the round trip

@@ -4,7 +4,6 @@ import (
 	"io"
 
 	"github.com/trivetdb/trivet/node/internal/stats"
-	"github.com/trivetdb/trivet/node/server/internal/budget"
 	"github.com/trivetdb/trivet/node/server/internal/counters"
 	"github.com/trivetdb/trivet/node/server/internal/netio"
 	"github.com/trivetdb/trivet/node/server/internal/reply"
@@ -45,7 +44,7 @@ func clientReply(s *session, args [][]byte) resp.Value {
 func (s *session) reply(v resp.Value) error {
 	if v.Kind == resp.Error { // IsError would copy it
 		s.srv.counts.Failed(stats.CodeOf(v.Str), 1)
-		if s.srv.pause.evicts(s.who.born, v.Str) {
+		if s.srv.conns.Pause.Evicts(s.Born, v.Str) {
 			s.leaveReads()
 			return io.ErrClosedPipe
 		}
@@ -55,7 +54,7 @@ func (s *session) reply(v resp.Value) error {
 	switch {
 	case err != nil:
 		return err
-	case n >= netio.FlushAt, n >= s.srv.usage.Small() && s.usage.Short():
+	case n >= netio.FlushAt, n >= s.srv.usage.Small() && s.Usage.Short():
 		return s.flush()
 	}
 	return nil
@@ -85,22 +84,22 @@ func (s *session) queueReply(v resp.Value) (int, error) {
 func (s *session) output(v resp.Value) (int, error) {
 	size, _ := v.Weight(netio.LendAt)
 	if size < netio.FlushAt {
-		return s.out.Reply(v, s.who.dialect), nil
+		return s.Out.Reply(v, s.Who.Dialect), nil
 	}
 	streamed := size > netio.MaxUnread
 	if s.exceedsOutputLimit(size, streamed) {
-		s.endFor(counters.EndedByReplies)
+		s.EndFor(counters.EndedByReplies)
 		return 0, io.ErrClosedPipe
 	}
 	s.srv.garbage.Made(size)
 	if len(s.popped) > 0 {
-		s.out.Keep(replyCopies * size)
+		s.Out.Keep(replyCopies * size)
 	}
 	if !streamed {
-		return s.out.Reply(v, s.who.dialect), nil
+		return s.Out.Reply(v, s.Who.Dialect), nil
 	}
 	err := s.stream(v)
-	return s.out.Len(), err
+	return s.Out.Len(), err
 }
 
 // omits reports whether a reply is left out. Messages never are.
@@ -113,9 +112,9 @@ func (m replyMode) omits(kind resp.Kind) bool {
 func (s *session) exceedsOutputLimit(size int, streamed bool) bool {
 	most := s.srv.limits.replies.Load()
 	if !streamed && (s.feeds.any() || s.feeds.monitor) {
-		most = s.srv.limits.messages.Load()
+		most = s.srv.conns.MaxMessages.Load()
 	}
-	return most > 0 && !(streamed && most == maxReplies) && int64(s.out.Len()+size) > most
+	return most > 0 && !(streamed && most == maxReplies) && int64(s.Out.Len()+size) > most
 }
 
 // say is reply for commands with several replies.
@@ -128,48 +127,14 @@ func (s *session) say(v resp.Value) {
 // flush sends all replies. If too many wait for the client then, the session waits, too. It
 // returns once there is room again, so no caller has to check.
 func (s *session) flush() error {
-	err := s.out.Flush()
+	err := s.Out.Flush()
 	if err == nil {
 		err = s.awaitRoom()
 	}
 	if err != nil {
-		s.end.linger = false
+		s.End.Linger = false
 	}
 	return err
-}
-
-// Push sends a message to the client, and ends a client that does not read its messages.
-// Any goroutine may call it. It implements pubsub.Subscriber.
-func (s *session) Push(v resp.Value) {
-	_, dialect := s.who.userAndDialect()
-	n := s.out.Push(v, dialect)
-	if most := s.srv.limits.messages.Load(); most > 0 && int64(n) > most {
-		s.endFor(counters.EndedByReplies)
-	}
-	if s.usage.Get(budget.Messages) > 0 && !s.exempt() {
-		s.srv.endFlood()
-	}
-}
-
-// startPushes must be called before other goroutines may Push.
-func (l *link) startPushes() { l.out.StartRelay(l.ctx.Done()) }
-
-// holdPushes keeps messages back until the next replies are queued. A client reads what its
-// own writes cause after the reply, never in the middle of EXEC's, and that a key has changed
-// after the value that it had before.
-func (s *session) holdPushes() {
-	if s.out.Relays() {
-		s.feeds.held = true
-		s.out.Hold()
-	}
-}
-
-// releasePushes ends holdPushes. It does nothing if nothing was held.
-func (s *session) releasePushes() {
-	if s.feeds.held {
-		s.feeds.held = false
-		s.out.Release(s.who.dialect)
-	}
 }
 
 var noReply = reply.None

@@ -11,14 +11,13 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/node/server/internal/budget"
+	"github.com/trivetdb/trivet/node/server/internal/client"
 	"github.com/trivetdb/trivet/resp"
 )
 
 const (
 	// popPoll is how often a postponed pop looks at this node's state.
 	popPoll = 10 * time.Millisecond
-	// leftPoll is how often a pop that waits looks whether its client is still there.
-	leftPoll = time.Second
 	// deafPops is how many replies to pops a client must have left unread to count as one that first sends everything.
 	deafPops = 1000
 	// A request that does not fit beside the replies to others is repeated so often, after pauses that grow by crowdedPause.
@@ -48,7 +47,7 @@ func (t *replyTurn) await(s *session, g *fsm.Group, question func() budget.Quest
 	var err error
 	if t.needs.Classes != 0 {
 		err = t.awaitPops(s, t.needs.Classes)
-	} else if t.crowded > 0 && task.Sleep(s.ctx, time.Duration(t.crowded)*crowdedPause) != nil {
+	} else if t.crowded > 0 && task.Sleep(s.Ctx, time.Duration(t.crowded)*crowdedPause) != nil {
 		err = net.ErrClosed
 	}
 	if err == nil && (t.deferred || !s.srv.forecast.Idle() || s.srv.usage.Exceeded()) {
@@ -57,7 +56,7 @@ func (t *replyTurn) await(s *session, g *fsm.Group, question func() budget.Quest
 	if err == nil && t.postponed { // a pause may have begun meanwhile
 		err = t.awaitPops(s, 0)
 	}
-	if err != nil || t.onlyTakes && !t.since.IsZero() && time.Since(t.since) >= leftPoll && s.out.ClientLeft() {
+	if err != nil || t.onlyTakes && !t.since.IsZero() && time.Since(t.since) >= client.LeftPoll && s.Out.ClientLeft() {
 		s.writes.batch.abort(s)
 		return cmp.Or(err, net.ErrClosed)
 	}
@@ -86,7 +85,7 @@ func (t *replyTurn) reserve(s *session, g *fsm.Group, q budget.Question) error {
 		}
 		size = max(limit/2, budget.Small)
 	}
-	n := int(min(size+int64(s.out.Len()), max(limit, limit+1), math.MaxInt))
+	n := int(min(size+int64(s.Out.Len()), max(limit, limit+1), math.MaxInt))
 	if s.tryTake(budget.Expected, n) {
 		return nil
 	}
@@ -97,7 +96,7 @@ func (t *replyTurn) reserve(s *session, g *fsm.Group, q budget.Question) error {
 
 // awaitPops waits until the state is likely to accept pops of some classes.
 func (t *replyTurn) awaitPops(s *session, classes cost.ClassSet) error {
-	if err := s.out.Flush(); err != nil {
+	if err := s.Out.Flush(); err != nil {
 		return err
 	}
 	ctx, cancel := t.whileWanted(s)
@@ -105,13 +104,13 @@ func (t *replyTurn) awaitPops(s *session, classes cost.ClassSet) error {
 	defer func(began time.Time) { s.call.waited += time.Since(began) }(time.Now())
 	for {
 		if classes != 0 { // the pops that it waits for may be those of a pipeline that needs memory to finish
-			s.usage.StepBack()
+			s.Usage.StepBack()
 		}
 		if task.Sleep(ctx, popPoll) != nil {
 			return net.ErrClosed
 		}
-		t.firm = s.out.Unreceived() > deafPops // it would wait for itself
-		paused, _ := s.srv.pause.left()        // a cutover must find no write behind its pause
+		t.firm = s.Out.Unreceived() > deafPops // it would wait for itself
+		paused, _ := s.srv.conns.Pause.Left()  // a cutover must find no write behind its pause
 		if hold := s.srv.opts.Hold(); paused == "none" && (t.firm || (hold.FullPops|hold.PendingPops)&classes == 0) {
 			return nil
 		}
@@ -121,7 +120,7 @@ func (t *replyTurn) awaitPops(s *session, classes cost.ClassSet) error {
 // whileWanted returns a context that also ends once nobody would receive the replies. Clients that time out and come
 // back would otherwise fill the line.
 func (t *replyTurn) whileWanted(s *session) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithCancel(s.ctx)
+	ctx, cancel := context.WithCancel(s.Ctx)
 	if t.place != nil {
 		t.place.Leave()
 	}
@@ -130,8 +129,8 @@ func (t *replyTurn) whileWanted(s *session) (context.Context, context.CancelFunc
 	}
 	if t.onlyTakes {
 		go func() {
-			for task.Sleep(ctx, leftPoll) == nil {
-				if s.out.ClientLeft() || s.ending() {
+			for task.Sleep(ctx, client.LeftPoll) == nil {
+				if s.Out.ClientLeft() || s.Ending() {
 					cancel()
 				}
 			}

@@ -61,8 +61,8 @@ func TestSmallerJobsPassSlowWorkers(t *testing.T) {
 					t.Errorf("%q of %d bytes took %v, and others wait: %v", form.text, size, took, f.waits())
 				}
 			}
-			for _, se := range f.conns.list() {
-				se.kill()
+			for _, se := range f.conns.List() {
+				se.Kill()
 			}
 		})
 	}

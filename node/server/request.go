@@ -23,7 +23,7 @@ var (
 
 // nextCommand reads and handles one command of a Redis client.
 func (s *session) nextCommand() error {
-	args, err := s.reader.ReadCommand()
+	args, err := s.Reader.ReadCommand()
 	switch {
 	case err == resp.ErrSkip:
 		return s.refuse(s.srv.table.Unknown, s.holds.refusal)
@@ -33,7 +33,7 @@ func (s *session) nextCommand() error {
 	r, fail := s.resolve(args)
 	switch {
 	case r == s.srv.table.Unknown && isHTTP(args[0]):
-		s.srv.log.Warn("closed a connection that speaks HTTP; this is the Redis port, so point HTTP clients at the --http port", "client", s.conn.RemoteAddr())
+		s.srv.log.Warn("closed a connection that speaks HTTP; this is the Redis port, so point HTTP clients at the --http port", "client", s.Net.RemoteAddr())
 		return errHTTP
 	case fail.IsError():
 		return s.refuse(r, fail)
@@ -44,7 +44,7 @@ func (s *session) nextCommand() error {
 // nextClassic reads and handles one request of a classic client. Only bytes that make no
 // value end the connection, as what follows them cannot be understood.
 func (s *session) nextClassic() error {
-	v, err := s.reader.ReadValue()
+	v, err := s.Reader.ReadValue()
 	if err != nil {
 		return err
 	}
@@ -73,14 +73,14 @@ func isHTTP(name []byte) bool {
 // user and the session's state. If it refuses the command, r is the row to count that for.
 func (s *session) resolve(args [][]byte) (r *command.Row, fail resp.Value) {
 	t := s.srv.table
-	switch r = s.gauges.last.Load(); {
-	case s.simple:
+	switch r = s.Gauges.Last.Load(); {
+	case s.Simple:
 		r = t.FindSimple(args[0])
-	case r == nil || s.classic || r.Parent != nil || r.Name != string(args[0]): // clients often repeat a command
-		r = t.Find(args[0], s.classic)
+	case r == nil || s.Classic || r.Parent != nil || r.Name != string(args[0]): // clients often repeat a command
+		r = t.Find(args[0], s.Classic)
 	}
 	switch {
-	case r == nil && s.classic:
+	case r == nil && s.Classic:
 		return t.Unknown, command.ErrUnknownClassic(args[0])
 	case r == nil:
 		return t.Unknown, command.ErrUnknown(args)
@@ -99,17 +99,17 @@ func (s *session) resolve(args [][]byte) (r *command.Row, fail resp.Value) {
 	switch {
 	case !r.ArityOK(len(args)):
 		return r, r.ErrArity()
-	case !s.who.authed && r.Flags&spec.NoAuth == 0 && !s.admit():
+	case !s.Who.Authed && r.Flags&spec.NoAuth == 0 && !s.admit():
 		return r, errNoAuth
 	case r.MembersOnly && s.srv.removed.Load():
-		s.end.leaving.Store(true)
+		s.End.Leaving.Store(true)
 		return r, errRemoved
 	case r.MembersOnly && s.srv.quarantined.Load():
-		s.end.leaving.Store(true)
+		s.End.Leaving.Store(true)
 		return r, errDiverged
 	}
-	if s.gauges.last.Load() != r { // an atomic store costs far more than a load
-		s.gauges.last.Store(r)
+	if s.Gauges.Last.Load() != r { // an atomic store costs far more than a load
+		s.Gauges.Last.Store(r)
 	}
 	if s.grants.user != nil || s.grants.of != s.srv.users.get() {
 		if fail := s.permit(r, args); fail.IsError() {
@@ -135,12 +135,12 @@ func (s *session) early(r *command.Row, args [][]byte) resp.Value {
 	if r.Feature.On(s.srv.opts.Backend.Level()) {
 		return resp.Nil
 	}
-	if _, err := s.srv.opts.Backend.CatchUp(s.ctx, false); err != nil {
+	if _, err := s.srv.opts.Backend.CatchUp(s.Ctx, false); err != nil {
 		return s.srv.loading()
 	}
 	container, _, sub := strings.Cut(r.Name, "|")
 	switch {
-	case backend.Reached(s.ctx, s.srv.opts.Backend, r.Feature.Level()):
+	case backend.Reached(s.Ctx, s.srv.opts.Backend, r.Feature.Level()):
 		return resp.Nil
 	case sub:
 		return command.ErrUnknownSubcommand(container, args[1])
@@ -169,7 +169,7 @@ func (s *session) refuse(r *command.Row, fail resp.Value) error {
 // are answered later. All else first submits that group, so the client's commands take effect
 // in the order in which it sent them.
 func (s *session) dispatch(r *command.Row, args [][]byte, typed []bool) error {
-	s.comeIn()
+	s.ComeIn()
 	s.call.kept, s.call.waited = nil, 0
 	args, err := s.holdBack(r, args)
 	if err != nil {
@@ -197,8 +197,8 @@ func (s *session) dispatch(r *command.Row, args [][]byte, typed []bool) error {
 	if err := s.submit(); err != nil {
 		return err
 	}
-	s.gauges.setArgs(args)
-	start := s.who.now()
+	s.Gauges.SetArgs(args)
+	start := s.Now()
 	if to == toOther {
 		addr, err := s.leader()
 		switch {
@@ -214,10 +214,10 @@ func (s *session) dispatch(r *command.Row, args [][]byte, typed []bool) error {
 	case to == toNode:
 		v, err = s.runLocal(r, args)
 	case to == toQueue:
-		s.gauges.sources.note(r, args)
+		s.Gauges.Sources.Note(r, args)
 		s.sender.noteBlocking(r, args)
 		v, start, err = s.block(r, args, typed)
-	case s.simple:
+	case s.Simple:
 		v, err = s.readSimple(r, args)
 	default:
 		v, err = s.read(r, args)
@@ -228,7 +228,7 @@ func (s *session) dispatch(r *command.Row, args [][]byte, typed []bool) error {
 // runLocal carries out a command that needs the session or the node.
 func (s *session) runLocal(r *command.Row, args [][]byte) (resp.Value, error) {
 	if s.feeds.fed() { // what earlier writes send it comes before the reply
-		s.awaitWrites(s.who.linearizable)
+		s.awaitWrites(s.Who.Linearizable)
 	}
 	v := s.local(r, args)
 	if s.call.kept != nil {
@@ -272,8 +272,8 @@ func (s *session) finish(r *command.Row, args [][]byte, start time.Time, v resp.
 			return err
 		}
 	}
-	s.releasePushes()
-	if s.end.quit {
+	s.ReleasePushes()
+	if s.End.Quit {
 		return errQuit
 	}
 	return nil
@@ -281,9 +281,9 @@ func (s *session) finish(r *command.Row, args [][]byte, start time.Time, v resp.
 
 // passed is called after each command, for what lasts until the next one.
 func (s *session) passed() error {
-	s.comeIn()
+	s.ComeIn()
 	s.releaseRequest()
-	s.endCaching(s.gauges.last.Load())
+	s.endCaching(s.Gauges.Last.Load())
 	switch s.replies {
 	case skipNext:
 		s.replies = skipThis
@@ -293,14 +293,4 @@ func (s *session) passed() error {
 		return err
 	}
 	return nil
-}
-
-// comeIn makes a newcomer an ordinary client, once it has authenticated and sent a command.
-func (s *session) comeIn() {
-	if s.isNew && s.who.authed {
-		s.isNew = false
-		s.srv.conns.mu.Lock()
-		defer s.srv.conns.mu.Unlock()
-		s.srv.conns.promote(s)
-	}
 }

@@ -35,10 +35,10 @@ func routeOf(f spec.Flag, away bool) route {
 // followsMoved reports whether a follower would send this session to the leader.
 // simpledb's clients and HTTP clients cannot follow MOVED, so their writes are always forwarded.
 func (s *session) followsMoved() bool {
-	if s.simple || s.visitor {
+	if s.Simple || s.Visitor {
 		return false
 	}
-	return s.srv.opts.Redirect || s.srv.opts.RedirectAware && s.who.leaderAware
+	return s.srv.opts.Redirect || s.srv.opts.RedirectAware && s.Who.LeaderAware
 }
 
 // redirected reports whether this session's writes are answered with the leader's address.
@@ -47,13 +47,13 @@ func (s *session) redirected() bool { return s.followsMoved() && !s.srv.opts.Bac
 // leader returns the leader's address for clients of this session's kind, or ""
 // where there is nowhere to send them.
 func (s *session) leader() (string, error) {
-	m, err := s.srv.opts.Backend.Leader(s.ctx)
+	m, err := s.srv.opts.Backend.Leader(s.Ctx)
 	switch {
 	case err != nil:
 		return "", err
 	case s.srv.opts.Backend.Leads(): // this node has been elected meanwhile
 		return "", nil
-	case s.classic:
+	case s.Classic:
 		return m.Classic, nil
 	}
 	return m.Redis, nil

@@ -149,7 +149,7 @@ func (l *luaRuns) oldest() resp.Value {
 func (s *session) readLua(r *command.Row, req fsm.Request) (resp.Value, error) {
 	run := s.srv.lua.start(r, req.Args)
 	defer s.srv.lua.end(run)
-	req.Stop = func() bool { return run.killed.Load() || s.ctx.Err() != nil }
+	req.Stop = func() bool { return run.killed.Load() || s.Ctx.Err() != nil }
 	req.Calls = &fsm.Calls{}
 	v, err := s.ask(req)
 	if err == nil && tooLarge(v) { // it runs again
@@ -184,5 +184,5 @@ func (s *session) keepScript(body []byte) {
 	s.leaveReads()
 	var group fsm.Group
 	group.Add(scriptKeep, [][]byte{nil, body}, nil)
-	_, _, _ = backend.Write(s.ctx, s.who.db, &group)
+	_, _, _ = backend.Write(s.Ctx, s.Who.DB, &group)
 }

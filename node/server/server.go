@@ -2,12 +2,12 @@ package server
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"net"
 	"sync"
 	"sync/atomic"
 	"time"
+	"unsafe"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -20,11 +20,11 @@ import (
 	"github.com/trivetdb/trivet/node/memory"
 	"github.com/trivetdb/trivet/node/queues"
 	"github.com/trivetdb/trivet/node/server/internal/budget"
+	"github.com/trivetdb/trivet/node/server/internal/client"
 	"github.com/trivetdb/trivet/node/server/internal/command"
 	"github.com/trivetdb/trivet/node/server/internal/counters"
 	"github.com/trivetdb/trivet/node/server/internal/delivery"
 	"github.com/trivetdb/trivet/node/server/internal/info"
-	"github.com/trivetdb/trivet/node/server/internal/netio"
 	"github.com/trivetdb/trivet/node/server/internal/operator"
 	"github.com/trivetdb/trivet/node/server/internal/pubsub"
 	"github.com/trivetdb/trivet/node/server/internal/throttle"
@@ -106,13 +106,12 @@ type Server struct {
 	cancel   context.CancelFunc
 	chores   sync.Once // starts what runs beside the sessions
 
-	conns       conns
+	conns       *client.Registry
 	reads       slots
 	longReads   slots // one, see session.read
 	hub         pubsub.Hub
 	tracked     tracking.Table
 	lua         luaRuns
-	pause       pause
 	throttle    throttle.Throttle
 	turns       turnLine
 	workers     *workerHosts
@@ -180,8 +179,13 @@ func New(opts Options) *Server {
 		reads:     newSlots(),
 		popGate:   popGate{hold: opts.Hold, log: opts.Log},
 		longReads: make(slots, 1),
-		conns:     conns{listeners: map[net.Listener]bool{}, sessions: map[int64]*session{}},
 	}
+	s.ctx, s.cancel = context.WithCancel(context.Background())
+	s.conns = client.NewRegistry(client.Config{
+		Ctx: s.ctx, Node: opts.Name, FirstID: opts.FirstID, Linearizable: opts.Linearizable, WriteTimeout: opts.WriteTimeout, GuestTime: opts.GuestTime,
+		SessionBytes: int64(unsafe.Sizeof(session{})), Budget: s.usage, Counts: &s.counts, Log: s.log, Backend: opts.Backend, Untracked: s.warnUntracked,
+		HasUser: func(name string) bool { return s.users.get().Get(name) != nil },
+	})
 	s.pops = delivery.NewTracker(delivery.Config{Level: func() uint64 { return s.opts.Backend.Level() }, Log: s.log, Write: func(ctx context.Context, g *fsm.Group) ([]resp.Value, error) {
 		replies, _, err := opts.Backend.Write(ctx, 0, g)
 		return replies, err
@@ -190,9 +194,7 @@ func New(opts Options) *Server {
 	s.admin = s.newOperatorService()
 	s.users.configured = hashes(opts.Passwords)
 	s.SetUsers(acl.NewUsers(), nil)
-	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.Configure(&fsm.Settings{})
-	s.conns.lastID.Store(opts.FirstID)
 	s.counts.Started = time.Now()
 	for _, r := range s.table.All {
 		s.counts.ByCommand = append(s.counts.ByCommand, &r.Stats)
@@ -208,79 +210,30 @@ func New(opts Options) *Server {
 // Serve accepts connections of Redis clients, or of classic ones, until Shutdown, and
 // returns nil then. It closes l.
 func (s *Server) Serve(l net.Listener, classic bool) error {
-	defer l.Close()
-	if !s.conns.listen(l) {
-		return nil
-	}
-	defer s.conns.unlisten(l)
 	s.chores.Do(func() {
 		go s.info.SampleRates(s.ctx)
 		go s.keepHistory()
-		go tick.Every(s.ctx.Done(), idleCheck, s.endIdleClients)
+		go tick.Every(s.ctx.Done(), idleCheck, func() { s.conns.EndIdle(time.Duration(s.settings.Load().Int("timeout", 0)) * time.Second) })
 		go tick.Every(s.ctx.Done(), throttleSweep, s.throttle.Expire)
 		go tick.Every(s.ctx.Done(), idleCheck, (&stallWatch{srv: s}).check)
 		go tick.Every(s.ctx.Done(), idleCheck, s.endSurplusClients)
 		go tick.Every(s.ctx.Done(), forecastAge, s.forecast.Age)
-		go s.endFloodedClients()
+		go s.conns.EndFlooded()
 		go s.pops.Run(s.ctx)
 		go s.workers.run(s.ctx)
 	})
-	delay := time.Duration(0)
-	for {
-		conn, err := l.Accept()
-		switch {
-		case err == nil:
-			delay = 0
-			s.accept(conn, classic)
-		case s.conns.stopping.Load():
-			return nil
-		case errors.Is(err, net.ErrClosed):
-			return err
-		default:
-			// Most likely the process has no file descriptors left: wait for some.
-			delay = min(max(2*delay, 5*time.Millisecond), time.Second)
-			s.log.Warn("cannot accept a connection from a client; trying again", "err", err, "again", delay)
-			select {
-			case <-time.After(delay):
-			case <-s.ctx.Done():
-			}
-		}
-	}
+	return s.conns.Serve(l, func(conn net.Conn) { s.accept(conn, classic) })
 }
 
 // accept starts a session, or refuses the connection if there are too many.
 func (s *Server) accept(conn net.Conn, classic bool) {
 	se := newSession(s, conn, classic)
-	room := s.crowd.room(s.conns.total(), func() bool { return s.workers.has(hostOfConn(conn)) })
-	full, stopping, oldest := s.conns.add(se, min(s.maxClients(), room))
-	if oldest != nil {
-		oldest.endFor(counters.EndedAsNewcomer)
+	room := s.crowd.room(s.conns.Total(), func() bool { return s.workers.has(hostOfConn(conn)) })
+	if full := s.conns.Start(&se.Conn, min(s.maxClients(), room), se); !full {
+		return
 	}
-	switch {
-	case stopping:
-		se.kill()
-	case full:
-		se.cancel()
-		s.counts.Rejected.Add(1)
-		if fit := s.crowd.fit(); fit < s.maxClients() && s.crowd.remind() {
-			s.log.Warn("rejecting connections, because this node has no memory for more; give it more, or connect fewer clients", "fit", fit)
-		}
-		go func() {
-			defer s.conns.running.Done()
-			conn.SetDeadline(time.Now().Add(time.Second)) // TLS reads before it writes
-			conn.Write(errMaxClients.Append(nil, 0))
-			netio.Linger(conn)
-			conn.Close()
-		}()
-	default:
-		s.counts.Accepted.Add(1)
-		go func() {
-			defer s.conns.running.Done()
-			defer s.conns.remove(se)
-			s.usage.Connected(1)
-			defer s.usage.Connected(-1)
-			se.run()
-		}()
+	if fit := s.crowd.fit(); fit < s.maxClients() && s.crowd.remind() {
+		s.log.Warn("rejecting connections, because this node has no memory for more; give it more, or connect fewer clients", "fit", fit)
 	}
 }
 
@@ -290,22 +243,14 @@ func (s *Server) accept(conn net.Conn, classic bool) {
 // loses a command. If ctx ends first, the rest is cut off and its error returned.
 func (s *Server) Shutdown(ctx context.Context) error {
 	graceful := ctx.Err() == nil
-	s.conns.stop()
-	done := make(chan struct{})
-	go func() {
-		s.conns.running.Wait()
-		close(done)
-	}()
-	select {
-	case <-done:
+	if s.conns.Stop(ctx) {
 		s.pops.Settle(ctx)
 		s.cancel()
 		return nil
-	case <-ctx.Done():
 	}
 	s.cancel()
-	for _, se := range s.conns.list() {
-		se.kill()
+	for _, se := range s.conns.List() {
+		se.Kill()
 	}
 	if graceful {
 		s.settleKilled()
@@ -330,18 +275,18 @@ func (s *Server) Quarantine(on bool) {
 }
 
 func (s *Server) sendAway() {
-	s.pause.end()
-	for _, se := range s.conns.list() {
-		se.leave()
+	s.conns.Pause.End()
+	for _, se := range s.conns.List() {
+		se.Leave()
 	}
 }
 
 // Rediscover closes each connection once what was read from it is answered, so that
 // clients look for the leader again.
-func (s *Server) Rediscover() { s.conns.end() }
+func (s *Server) Rediscover() { s.conns.EndReads(0) }
 
 // HasClients reports whether any client is connected.
-func (s *Server) HasClients() bool { return s.conns.total() > 0 }
+func (s *Server) HasClients() bool { return s.conns.Total() > 0 }
 
 // Returned takes note of elements that the node had return, since the node of the clients that
 // popped them was lost. V is the reply to TX|LOST.

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/trivetdb/trivet/node/server/internal/client"
 )
 
 func TestShutdownDrains(t *testing.T) {
@@ -84,7 +86,7 @@ func TestShutdownParts(t *testing.T) {
 		switch err := <-ended; {
 		case errors.Is(err, syscall.ECONNREFUSED):
 			rounds++
-		case longest < quietTime-time.Millisecond: // a client that stalls for longer is closed as idle
+		case longest < client.QuietTime-time.Millisecond: // a client that stalls for longer is closed as idle
 			t.Fatal(err)
 		case time.Now().After(end):
 			t.Fatalf("too many rounds stall, the last for %v: %v", longest, err)
@@ -101,7 +103,7 @@ func TestShutdownGreets(t *testing.T) {
 		c.ask("PING", "+PONG\r\n")
 		done := make(chan error)
 		go func() { done <- f.Shutdown(context.Background()) }()
-		for !f.conns.stopping.Load() {
+		for !f.conns.Stopping.Load() {
 			time.Sleep(time.Millisecond)
 		}
 		c.ask("PING", "+PONG\r\n")

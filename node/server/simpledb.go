@@ -28,7 +28,7 @@ var errSimpleLevel = spec.ErrorID("simpledb-level").Reply()
 
 // nextSimple reads and handles one request of a client of simpledb.
 func (s *session) nextSimple() error {
-	v, err := s.reader.ReadValue()
+	v, err := s.Reader.ReadValue()
 	if err != nil {
 		return err
 	}
@@ -37,7 +37,7 @@ func (s *session) nextSimple() error {
 	switch {
 	case fail.IsError():
 		return s.refuse(unknown, fail)
-	case !backend.Reached(s.ctx, s.srv.opts.Backend, fsm.FeatureSimpledb.Level()):
+	case !backend.Reached(s.Ctx, s.srv.opts.Backend, fsm.FeatureSimpledb.Level()):
 		return s.refuse(unknown, errSimpleLevel)
 	}
 	r := s.srv.table.FindSimple([]byte(request[0].Str))
@@ -67,7 +67,7 @@ func (s *session) patiently(do func() error) error {
 		}
 		select {
 		case <-time.After(50 * time.Millisecond):
-		case <-s.ctx.Done():
+		case <-s.Ctx.Done():
 			return err
 		}
 	}
@@ -77,7 +77,7 @@ func (s *session) patiently(do func() error) error {
 // leader.
 func (s *session) writeSimple(db int, group *fsm.Group) (replies []resp.Value, index uint64, err error) {
 	err = s.patiently(func() (err error) {
-		replies, index, err = s.srv.opts.Backend.Write(s.ctx, db, group)
+		replies, index, err = s.srv.opts.Backend.Write(s.Ctx, db, group)
 		return err
 	})
 	return replies, index, err
@@ -109,7 +109,7 @@ func (s *session) makeMissed(r *command.Row, args [][]byte) error {
 	}
 	var group fsm.Group
 	group.Add(simpleMake, words, nil)
-	_, index, err := s.propose(s.who.db, &group, false)
+	_, index, err := s.propose(s.Who.DB, &group, false)
 	s.writes.acked = max(s.writes.acked, index)
 	if err != nil && !errors.Is(err, ErrNoLeader) {
 		return errors.Join(ErrUnknown, err)
@@ -118,14 +118,14 @@ func (s *session) makeMissed(r *command.Row, args [][]byte) error {
 }
 
 func simpleInfo(s *session, _ [][]byte) resp.Value {
-	keys, err := s.ask(fsm.Request{Command: dbSize, Args: [][]byte{nil}, DB: s.who.db})
+	keys, err := s.ask(fsm.Request{Command: dbSize, Args: [][]byte{nil}, DB: s.Who.DB})
 	if err != nil {
 		s.call.fault = err
 		return noReply
 	}
 	c := &s.srv.counts
 	return resp.Dict(
-		resp.Text("active_connections"), resp.Int(int64(s.srv.conns.count(true))),
+		resp.Text("active_connections"), resp.Int(int64(s.srv.conns.Count(true))),
 		resp.Text("commands_processed"), resp.Int(int64(c.Commands.Load())),
 		resp.Text("command_errors"), resp.Int(int64(c.Errors.Load())),
 		resp.Text("connections"), resp.Int(int64(c.Accepted.Load())),
@@ -137,29 +137,29 @@ func simpleInfo(s *session, _ [][]byte) resp.Value {
 var dbSize = fsm.Lookup("DBSIZE")
 
 func simpleQuit(s *session, _ [][]byte) resp.Value {
-	s.end.quit = true
+	s.End.Quit = true
 	return resp.Int(1)
 }
 
 // simpleShutdown stops the node if the user may run SHUTDOWN. In any case it closes the
 // connection.
 func simpleShutdown(s *session, args [][]byte) resp.Value {
-	if stop := s.srv.table.FindPath([]byte("SHUTDOWN")); s.who.authed && !s.permit(stop, args).IsError() {
+	if stop := s.srv.table.FindPath([]byte("SHUTDOWN")); s.Who.Authed && !s.permit(stop, args).IsError() {
 		s.local(stop, args)
 	}
 	return simpleQuit(s, args)
 }
 
 func simpleSave(s *session, args [][]byte) resp.Value {
-	return s.srv.filed(true, s.srv.opts.Backend.SaveAs(s.ctx, string(args[1])))
+	return s.srv.filed(true, s.srv.opts.Backend.SaveAs(s.Ctx, string(args[1])))
 }
 
 func simpleRestore(s *session, args [][]byte) resp.Value {
-	return s.srv.filed(s.srv.opts.Backend.LoadFrom(s.ctx, string(args[1]), false))
+	return s.srv.filed(s.srv.opts.Backend.LoadFrom(s.Ctx, string(args[1]), false))
 }
 
 func simpleMerge(s *session, args [][]byte) resp.Value {
-	return s.srv.filed(s.srv.opts.Backend.LoadFrom(s.ctx, string(args[1]), true))
+	return s.srv.filed(s.srv.opts.Backend.LoadFrom(s.Ctx, string(args[1]), true))
 }
 
 // filed replies whether there was such a file.

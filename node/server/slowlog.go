@@ -78,7 +78,7 @@ func (s *Server) isSlow(r *command.Row, took time.Duration) bool {
 func (s *session) addSlow(r *command.Row, took time.Duration, args [][]byte, more int) {
 	c := stats.SlowCommand{
 		At: time.Now(), Took: took, Command: r.FullName(), Keys: len(r.KeysOf(args)), More: more, Args: stats.SlowArgs(r.Redacted(args), more),
-		Addr: s.address(), Name: s.who.name, User: s.who.user,
+		Addr: s.Address(), Name: s.Who.Name, User: s.Who.User,
 	}
 	r.Stats.AddSlow(took)
 	s.srv.slowLog.Add(c, s.srv.limits.slowMaxLen.Load())

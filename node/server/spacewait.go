@@ -90,7 +90,7 @@ func noSpaceFor(g *fsm.Group) []resp.Value {
 // remindOfWait logs now and then that a worker has waited long.
 func (s *session) remindOfWait(bytes int, waited time.Duration) {
 	if waited >= maxSpaceWait && s.srv.heldWrites.remind() {
-		s.srv.log.Warn("a worker's write waits for space; delete data, or add memory or disk space", "client", s.address(), "bytes", bytes, "waited", waited)
+		s.srv.log.Warn("a worker's write waits for space; delete data, or add memory or disk space", "client", s.Address(), "bytes", bytes, "waited", waited)
 	}
 }
 
@@ -139,7 +139,7 @@ func (w *spaceWait) await(s *session, h heldWrite) (again bool, err error) {
 	s.srv.awaitingSpace.Add(1)
 	defer s.srv.awaitingSpace.Add(-1)
 	for began := time.Now().Add(-w.waited); ; w.waited = time.Since(began) {
-		paused, _ := s.srv.pause.left() // a cutover must find no write behind its pause
+		paused, _ := s.srv.conns.Pause.Left() // a cutover must find no write behind its pause
 		late := w.waited >= maxSpaceWait
 		if h.patient {
 			s.remindOfWait(h.bytes, w.waited)
@@ -150,9 +150,9 @@ func (w *spaceWait) await(s *session, h heldWrite) (again bool, err error) {
 			return true, nil
 		case !h.patient && late:
 			return false, nil
-		case h.patient && !first && (s.ending() || s.out.ClientLeft() && (late || !h.pushes)): // a late result could replace a newer one
+		case h.patient && !first && (s.Ending() || s.Out.ClientLeft() && (late || !h.pushes)): // a late result could replace a newer one
 			return false, ErrUnknown
-		case task.Sleep(s.ctx, spacePoll) != nil:
+		case task.Sleep(s.Ctx, spacePoll) != nil:
 			return false, ErrUnknown
 		}
 	}
@@ -184,7 +184,7 @@ func (p *pipeline) awaitSpace() error {
 	h := heldWrite{reply: p.replies[last], bytes: rest.Size(), pushes: mayPush(r)}
 	h.patient = p.s.sender.works() && (h.pushes || r.Flags&spec.DenyOOM != 0)
 	if full, _ := lackOf(h.reply); full && w.caches && !h.patient &&
-		!p.s.sender.replaces(p.s.ctx, p.s.who.db, r, rest.First()[w.wrapped[len(w.rows)-1]:]) {
+		!p.s.sender.replaces(p.s.Ctx, p.s.Who.DB, r, rest.First()[w.wrapped[len(w.rows)-1]:]) {
 		return nil
 	}
 	again, err := p.wait.await(p.s, h)

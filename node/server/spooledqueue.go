@@ -22,7 +22,7 @@ type spooledQueue struct {
 
 // store moves the commands that a session has queued to the spool, and reports whether it could.
 func (q *spooledQueue) store(s *session) bool {
-	if s.classic || len(s.tx.queue) == 0 {
+	if s.Classic || len(s.tx.queue) == 0 {
 		return false
 	}
 	if q.file == nil {
@@ -60,7 +60,7 @@ func (q *spooledQueue) restore(s *session) (resp.Value, error) {
 	if fail := s.cannotKeep(nil); fail.IsError() {
 		return errExecBecause(fail), nil
 	}
-	s.srv.opts.Views.Await(s.ctx, 2*int64(q.bytes)) // with its copy in the log
+	s.srv.opts.Views.Await(s.Ctx, 2*int64(q.bytes)) // with its copy in the log
 	queue := make([]queued, q.commands, q.commands+len(s.tx.queue))
 	if err := q.load(queue); err != nil {
 		return resp.Nil, s.srv.spoolFault(err)

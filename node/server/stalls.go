@@ -5,6 +5,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/server/internal/budget"
+	"github.com/trivetdb/trivet/node/server/internal/client"
 	"github.com/trivetdb/trivet/node/server/internal/counters"
 )
 
@@ -44,12 +45,12 @@ func (w *stallWatch) checkPops() {
 	if time.Since(w.full) > timeout/briefWait && w.slow.remind() {
 		w.srv.log.Warn("pops wait until slow workers have received their jobs; CLIENT LIST shows those by tot-mem")
 	}
-	for _, se := range w.srv.conns.list() {
-		stalled, _ := se.out.Stalled()
+	for _, se := range w.srv.conns.List() {
+		stalled, _ := se.Out.Stalled()
 		again := time.Since(w.ended) < timeout && stalled >= timeout/briefStall && losesNothing(se)
-		if se.out.Marked() && (stalled >= timeout || again) {
+		if se.Out.Marked() && (stalled >= timeout || again) {
 			w.ended = time.Now()
-			se.endFor(counters.EndedByMemory)
+			se.EndFor(counters.EndedByMemory)
 		}
 	}
 }
@@ -62,27 +63,27 @@ func (w *stallWatch) checkMemory() {
 	}
 	// A process that freezes has many connections, which get the memory one after another.
 	again := blocked > time.Since(w.ended)
-	var sessions []*session
+	var sessions []*client.Conn
 	var accounts []*budget.Account
-	for _, se := range w.srv.conns.list() {
-		if se.usage.Total() == 0 || se.exempt() {
+	for _, se := range w.srv.conns.List() {
+		if se.Usage.Total() == 0 || se.Exempt() {
 			continue
 		}
-		if stalled := se.stalled(); stalled >= timeout || again && stalled >= timeout/briefStall && losesNothing(se) {
-			sessions, accounts = append(sessions, se), append(accounts, se.usage)
+		if stalled := se.Stalled(); stalled >= timeout || again && stalled >= timeout/briefStall && losesNothing(se) {
+			sessions, accounts = append(sessions, se), append(accounts, se.Usage)
 		}
 	}
 	if i := w.srv.usage.Obstacle(accounts); i >= 0 {
-		if sessions[i].stalled() >= timeout {
+		if sessions[i].Stalled() >= timeout {
 			w.ended = time.Now()
 		}
-		sessions[i].endFor(counters.EndedByMemory)
+		sessions[i].EndFor(counters.EndedByMemory)
 	}
 }
 
 // losesNothing reports whether what a client has not read is the reply to a read, or a job that returns to its queue.
-func losesNothing(se *session) bool {
-	_, unread := se.out.Stalled()
-	last := se.gauges.last.Load()
-	return unread && last != nil && (last.Flags&spec.Read != 0 || last.Command != nil && last.Command.Pops && se.out.Marked())
+func losesNothing(se *client.Conn) bool {
+	_, unread := se.Out.Stalled()
+	last := se.Gauges.Last.Load()
+	return unread && last != nil && (last.Flags&spec.Read != 0 || last.Command != nil && last.Command.Pops && se.Out.Marked())
 }

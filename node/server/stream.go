@@ -20,20 +20,18 @@ const (
 
 // stream sends a reply, all but its end, which is still queued when it returns.
 func (s *session) stream(v resp.Value) (err error) {
-	s.usage.Set(budget.Expected, max(int(s.usage.Get(budget.Expected)), budget.Size(&v)))
+	s.Usage.Set(budget.Expected, max(int(s.Usage.Get(budget.Expected)), budget.Size(&v)))
 	s.leaveReads()
-	if !s.feeds.held {
-		s.feeds.held = true // even without a relay: another client may redirect to this one meanwhile
-		s.out.Hold()
-		defer s.releasePushes()
+	if s.HoldAllPushes() {
+		defer s.ReleasePushes()
 	}
 	send := func(piece []byte) {
 		if err == nil {
 			err = s.flush()
-			s.out.Encoded(slices.Clip(piece)) // without spare capacity, it is never written to or reused
+			s.Out.Encoded(slices.Clip(piece)) // without spare capacity, it is never written to or reused
 		}
 	}
-	send(v.AppendParts(nil, s.who.dialect, 0, func(piece []byte, text string) []byte {
+	send(v.AppendParts(nil, s.Who.Dialect, 0, func(piece []byte, text string) []byte {
 		switch {
 		case err != nil:
 			return piece[:0]

@@ -39,7 +39,7 @@ func throttleCommand(r *command.Row, args [][]byte) throttle.Command {
 }
 
 func (s *session) identify(db int, name string, commands ...throttle.Command) throttle.Request {
-	return throttle.NewRequest(throttle.Client{Connection: s.id, User: s.who.user, DB: db}, name, commands...)
+	return throttle.NewRequest(throttle.Client{Connection: s.ID, User: s.Who.User, DB: db}, name, commands...)
 }
 
 // throttled runs one request unless it is suspect and gets no turn, and reports whether it did. Run
@@ -73,14 +73,14 @@ func (s *Server) throttled(name string, identify func() throttle.Request, run fu
 // delayRefusal waits for refusalDelay, and returns how long that took.
 func (s *session) delayRefusal() time.Duration {
 	began := time.Now()
-	_ = task.Sleep(s.ctx, refusalDelay) // a closed connection shows when the reply is sent
+	_ = task.Sleep(s.Ctx, refusalDelay) // a closed connection shows when the reply is sent
 	return time.Since(began)
 }
 
 // readThrottled answers a heavy read, for a session that has waited for its slot: others like it
 // may have ended at a limit meanwhile.
 func (s *session) readThrottled(size readSize, r *command.Row, args [][]byte) (v resp.Value, err error) {
-	identify := func() throttle.Request { return s.identify(s.who.db, r.Name, throttleCommand(r, args)) }
+	identify := func() throttle.Request { return s.identify(s.Who.DB, r.Name, throttleCommand(r, args)) }
 	ran := s.srv.throttled(r.Name, identify, func() (overran, known bool) {
 		v, err = s.readUpTo(size, r, args)
 		return fsm.AtLimit(v), err == nil && !tooLarge(v)
@@ -193,8 +193,8 @@ func (p *pipeline) advance() error {
 
 // proposeAll proposes the next commands, none of which is suspect.
 func (p *pipeline) proposeAll(g *fsm.Group) error {
-	s, t, began := p.s, &p.s.srv.throttle, p.s.who.now()
-	replies, index, err := s.propose(s.who.db, g, s.writes.lua)
+	s, t, began := p.s, &p.s.srv.throttle, p.s.Now()
+	replies, index, err := s.propose(s.Who.DB, g, s.writes.lua)
 	if err != nil {
 		return err
 	}
@@ -215,7 +215,7 @@ func (p *pipeline) proposeSuspect() (err error) {
 	replies, index := []resp.Value{errThrottled}, uint64(0)
 	ran := s.srv.throttled(s.writes.rows[p.done()].Name, func() throttle.Request { return request }, func() (overran, known bool) {
 		one := p.rest.Until(1)
-		replies, index, err = s.propose(s.who.db, one, s.writes.lua)
+		replies, index, err = s.propose(s.Who.DB, one, s.writes.lua)
 		replies = p.turn.accept(one, replies)
 		return slices.ContainsFunc(replies, fsm.AtLimit) || p.abandoned(replies), len(replies) > 0
 	})
@@ -233,7 +233,7 @@ func (p *pipeline) proposeSuspect() (err error) {
 func (p *pipeline) abandoned(replies []resp.Value) bool {
 	const manyJobs = 16 << 20 // bytes
 	w := &p.s.writes
-	return w.lua && len(w.rows) == 1 && len(w.pops) == 1 && len(replies) == 1 && budget.Size(&replies[0]) >= manyJobs && p.s.out.ClientLeft()
+	return w.lua && len(w.rows) == 1 && len(w.pops) == 1 && len(replies) == 1 && budget.Size(&replies[0]) >= manyJobs && p.s.Out.ClientLeft()
 }
 
 // add takes the replies to the next commands. The state keeps them too, so they are not appended to.
@@ -257,7 +257,7 @@ func (p *pipeline) identify() []throttle.Request {
 	if p.requests == nil {
 		w, g := &p.s.writes, p.whole
 		for i, r := range w.rows {
-			p.requests = append(p.requests, p.s.identify(p.s.who.db, r.Name, throttleCommand(r, g.First()[w.wrapped[i]:])))
+			p.requests = append(p.requests, p.s.identify(p.s.Who.DB, r.Name, throttleCommand(r, g.First()[w.wrapped[i]:])))
 			g = g.From(1)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/internal/pressure"
+	"github.com/trivetdb/trivet/node/server/internal/client"
 	"github.com/trivetdb/trivet/node/server/internal/command"
 	"github.com/trivetdb/trivet/node/server/internal/tracking"
 	"github.com/trivetdb/trivet/resp"
@@ -60,25 +61,24 @@ func (s *Server) shrinkTracked() {
 // invalidate tells the client, or the one it redirects to, of changed keys; resp.Nil means
 // all. The table of tracked keys calls it under its lock.
 func (s *session) invalidate(keys resp.Value) {
-	to, message := s, []resp.Value{resp.Str("invalidate"), keys}
+	to, message := &s.Conn, []resp.Value{resp.Str("invalidate"), keys}
 	if id := s.feeds.tracking.Redirect; id != 0 {
 		if to = s.srv.listener(id); to == nil {
-			s.gauges.brokenRedirect.Store(true)
-			to, message = s, []resp.Value{resp.Str("tracking-redir-broken"), resp.Int(id)}
+			s.Gauges.BrokenRedirect.Store(true)
+			to, message = &s.Conn, []resp.Value{resp.Str("tracking-redir-broken"), resp.Int(id)}
 		}
 	}
-	_, dialect := to.who.userAndDialect()
 	switch {
-	case dialect == resp.RESP3:
+	case to.Identity().Dialect == resp.RESP3:
 		to.Push(resp.Value{Kind: resp.Push, Elems: message})
-	case to.id == s.feeds.tracking.Redirect && to.gauges.subscribes():
+	case to.ID == s.feeds.tracking.Redirect && to.Gauges.Subscribes():
 		to.Push(resp.Value{Kind: resp.Push, Elems: []resp.Value{resp.Str("message"), resp.Str(invalidations), keys}})
 	}
 }
 
 // listener returns the session with an ID, or nil if its client reads no more messages.
-func (s *Server) listener(id int64) *session {
-	if to := s.conns.find(id); to != nil && !to.end.over.Load() && to.ctx.Err() == nil {
+func (s *Server) listener(id int64) *client.Conn {
+	if to := s.conns.Find(id); to != nil && to.Listens() {
 		return to
 	}
 	return nil
@@ -86,10 +86,10 @@ func (s *Server) listener(id int64) *session {
 
 // trackRead has the keys of a read on this node tracked.
 func (s *session) trackRead(req *fsm.Request) {
-	req.Seen = s.holdPushes // the client hears of a change after the reply that it makes stale
+	req.Seen = s.HoldPushes // the client hears of a change after the reply that it makes stale
 	if s.feeds.tracking.Wants() {
 		req.OnRead = func(key []byte) {
-			s.holdPushes() // a full table invalidates at once
+			s.HoldPushes() // a full table invalidates at once
 			s.srv.shrinkTracked()
 			s.srv.tracked.Read(&s.feeds.tracking, []string{string(key)})
 		}
@@ -112,7 +112,7 @@ func (s *session) awaitInvalidations(err error) {
 		return
 	}
 	if err == nil {
-		if _, err := s.srv.opts.Backend.CatchUp(s.ctx, false); err != nil {
+		if _, err := s.srv.opts.Backend.CatchUp(s.Ctx, false); err != nil {
 			s.invalidate(resp.Nil)
 		}
 	}
@@ -167,13 +167,13 @@ func clientTracking(s *session, args [][]byte) resp.Value {
 	if fail := s.feeds.tracking.Check(&o); fail.IsError() {
 		return fail
 	}
-	s.startPushes()
+	s.StartPushes()
 	if to := s.srv.listener(o.Redirect); to != nil {
-		to.startPushes()
+		to.StartPushes()
 	}
-	s.gauges.brokenRedirect.Store(false)
+	s.Gauges.BrokenRedirect.Store(false)
 	if !s.feeds.tracking.On { // from then on the table reads it
-		s.feeds.tracking.ID = s.id
+		s.feeds.tracking.ID = s.ID
 	}
 	s.srv.tracked.Start(&s.feeds.tracking, o, s.invalidate)
 	return resp.OK
@@ -224,7 +224,7 @@ func clientTrackingInfo(s *session, _ [][]byte) resp.Value {
 	}{
 		{!t.On, "off"}, {t.On, "on"}, {t.Broadcast, "bcast"}, {t.OptIn, "optin"}, {t.OptIn && t.Caching, "caching-yes"},
 		{t.OptOut, "optout"}, {t.OptOut && t.Caching, "caching-no"}, {t.NoLoop, "noloop"},
-		{t.On && s.gauges.brokenRedirect.Load(), "broken_redirect"},
+		{t.On && s.Gauges.BrokenRedirect.Load(), "broken_redirect"},
 	} {
 		if f.set {
 			flags.Elems = append(flags.Elems, resp.Str(f.name))

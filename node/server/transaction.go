@@ -10,6 +10,7 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/server/internal/client"
 	"github.com/trivetdb/trivet/node/server/internal/command"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -41,8 +42,8 @@ type transaction struct {
 	laravel bool         // see execNoticeably
 	spooled spooledQueue // comes before queue, until EXEC
 	queue   []queued
-	watched []watched
-	known   map[watchedKey]bool // those in watched
+	watched []client.Watched
+	known   map[client.Key]bool // those in watched
 	bytes   int                 // about what all commands and watched take
 	words   int                 // arguments of all commands
 	pops    []numbered          // those of EXEC whose delivery is watched
@@ -70,17 +71,6 @@ type queued struct {
 // wordBytes is about what an argument or a name takes besides its bytes.
 const wordBytes = 64
 
-// A watched is a key with its revision at the time of WATCH.
-type watched struct {
-	watchedKey
-	revision int64
-}
-
-type watchedKey struct {
-	db  int
-	key string
-}
-
 func multi(s *session, _ [][]byte) resp.Value {
 	if s.tx.open {
 		return errNestedMulti
@@ -99,7 +89,7 @@ func discard(s *session, _ [][]byte) resp.Value {
 
 func unwatch(s *session, _ [][]byte) resp.Value {
 	for _, w := range s.tx.watched {
-		s.tx.bytes -= len(w.key) + wordBytes
+		s.tx.bytes -= len(w.Name) + wordBytes
 	}
 	s.tx.watched, s.tx.known = nil, nil
 	return resp.OK
@@ -117,22 +107,22 @@ func watch(s *session, args [][]byte) resp.Value {
 		return fail
 	}
 	for _, key := range args[1:] {
-		w := watched{watchedKey: watchedKey{s.who.db, string(key)}}
-		if s.tx.known[w.watchedKey] {
+		w := client.Watched{Key: client.Key{DB: s.Who.DB, Name: string(key)}}
+		if s.tx.known[w.Key] {
 			continue
 		}
 		if s.tx.known == nil {
-			s.tx.known = map[watchedKey]bool{}
+			s.tx.known = map[client.Key]bool{}
 		}
-		req := fsm.Request{Command: txRevision, Args: [][]byte{nil, key}, DB: w.db}
+		req := fsm.Request{Command: txRevision, Args: [][]byte{nil, key}, DB: w.DB}
 		v, err := s.ask(req)
 		if err != nil {
 			return s.srv.loading()
 		}
-		w.revision = v.Int
-		s.tx.known[w.watchedKey] = true
+		w.Revision = v.Int
+		s.tx.known[w.Key] = true
 		s.tx.watched = append(s.tx.watched, w)
-		s.tx.bytes += len(w.key) + wordBytes
+		s.tx.bytes += len(w.Name) + wordBytes
 	}
 	return resp.OK
 }
@@ -143,7 +133,7 @@ func (s *session) enqueue(r *command.Row, args [][]byte, typed []bool) error {
 	switch {
 	case r.Flags&spec.NoMulti != 0, r.BeginsSubscription(): // no subscription can begin in the middle of a log entry
 		v = errNotInMulti
-	case r.Flags&spec.DenyOOM != 0 && s.srv.limited() && s.srv.full(s.ctx):
+	case r.Flags&spec.DenyOOM != 0 && s.srv.limited() && s.srv.full(s.Ctx):
 		v = errOOM
 	case routeOf(r.Flags, s.redirected()) == toOther:
 		addr, err := s.leader()
@@ -201,7 +191,7 @@ func execTransaction(s *session, _ [][]byte) resp.Value {
 	case tx.lacksSpace(s):
 		return errExecBecause(errFull)
 	}
-	db := s.who.db
+	db := s.Who.DB
 	group := fsm.Group{Atomic: fsm.FeatureBounds.On(s.srv.opts.Backend.Level())}
 	admits := s.srv.limited() && tx.grows()
 	if admits {
@@ -233,18 +223,18 @@ func execTransaction(s *session, _ [][]byte) resp.Value {
 		tx.answer(s, []resp.Value{resp.Int(0)}, []int{0}, replies, time.Since(began))
 		return resp.List(replies...)
 	}
-	s.end.changing.Store(slices.ContainsFunc(tx.queue, func(q queued) bool { return q.row.ChangesUsers }))
-	defer s.end.changing.Store(false)
-	s.holdPushes() // until EXEC is answered; see finish
+	s.End.Changing.Store(slices.ContainsFunc(tx.queue, func(q queued) bool { return q.row.ChangesUsers }))
+	defer s.End.Changing.Store(false)
+	s.HoldPushes() // until EXEC is answered; see finish
 	got, index, err := tx.propose(s, db, &group)
 	s.awaitInvalidations(err)
 	if fail, ok := tx.outcome(s, got, index, err, admits); !ok {
-		s.who.set(func(who *identity) { who.db = db }) // a queued SELECT has no effect
+		s.Set(func(who *client.Identity) { who.DB = db }) // a queued SELECT has no effect
 		return fail
 	}
-	if s.end.changing.Load() {
+	if s.End.Changing.Load() {
 		s.awaitUsers()
-		s.end.quit = s.end.quit || s.end.retired.Load()
+		s.End.Quit = s.End.Quit || s.End.Retired.Load()
 	}
 	tx.answer(s, got, at, replies, time.Since(began))
 	tx.unsubscribe(s, at, replies)
@@ -370,8 +360,8 @@ func (tx *transaction) build(s *session, group *fsm.Group, db int, replies []res
 			replies[i] = s.local(q.row, q.args)
 			continue
 		}
-		if s.who.db != db {
-			db = s.who.db
+		if s.Who.DB != db {
+			db = s.Who.DB
 			group.Add(txSelect, [][]byte{nil, strconv.AppendInt(nil, int64(db), 10)}, nil)
 		}
 		c, args, typed := q.row.Command, q.args, q.typed
@@ -398,7 +388,7 @@ func (tx *transaction) build(s *session, group *fsm.Group, db int, replies []res
 func (tx *transaction) watchArgs() [][]byte {
 	args := [][]byte{nil}
 	for _, w := range tx.watched {
-		args = append(args, strconv.AppendInt(nil, int64(w.db), 10), []byte(w.key), strconv.AppendInt(nil, w.revision, 10))
+		args = append(args, strconv.AppendInt(nil, int64(w.DB), 10), []byte(w.Name), strconv.AppendInt(nil, w.Revision, 10))
 	}
 	return args
 }

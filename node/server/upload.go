@@ -37,20 +37,20 @@ func (u *upload) urgent() bool { return u.file != nil && u.part == budget.Whole 
 
 // advance takes memory if there is some to spare.
 func (u *upload) advance(use budget.Use, n int) bool {
-	return u.s.exempt() && u.s.tryTake(use, n) || u.s.usage.TryAdvance(max(u.part, budget.Half), use, n)
+	return u.s.Exempt() && u.s.tryTake(use, n) || u.s.Usage.TryAdvance(max(u.part, budget.Half), use, n)
 }
 
 // take waits for memory, if the spool is no option. The error ends the session.
 func (u *upload) take(use budget.Use, n int) error {
 	s := u.s
-	if err := s.out.Flush(); err != nil {
+	if err := s.Out.Flush(); err != nil {
 		return err
 	}
 	if s.srv.usage.Blocked() >= time.Second && s.srv.heldUploads.remind() {
 		s.srv.log.Warn("large requests wait for memory, and cannot be received on disk meanwhile; look for slow producers in CLIENT LIST, or add disk space")
 	}
-	defer s.out.Heard(true)
-	if s.usage.Urge(u.part == budget.Whole); !s.usage.TakeWithin(u.part, use, n, s.ctx.Done()) {
+	defer s.Out.Heard(true)
+	if s.Usage.Urge(u.part == budget.Whole); !s.Usage.TakeWithin(u.part, use, n, s.Ctx.Done()) {
 		return net.ErrClosed
 	}
 	return nil
@@ -65,7 +65,7 @@ func (u *upload) maySpool() bool {
 
 // divert reports whether the request at hand goes to the spool. It gets one try.
 func (u *upload) divert() bool {
-	if u.file != nil || !u.maySpool() || !u.s.reader.Divert(u) {
+	if u.file != nil || !u.maySpool() || !u.s.Reader.Divert(u) {
 		return false
 	}
 	u.file = u.s.srv.opts.Spool.NewFile(u.part == budget.Whole)
@@ -77,7 +77,7 @@ func (u *upload) Append(p []byte) bool {
 		return false
 	}
 	u.s.holds.request = 0
-	u.s.usage.Set(budget.Requests, u.s.inputBytes())
+	u.s.Usage.Set(budget.Requests, u.s.inputBytes())
 	return true
 }
 

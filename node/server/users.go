@@ -8,6 +8,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/server/internal/client"
 	"github.com/trivetdb/trivet/node/server/internal/command"
 	"github.com/trivetdb/trivet/node/server/internal/pubsub"
 	"github.com/trivetdb/trivet/resp"
@@ -147,18 +148,17 @@ func (s *Server) SetUsers(users *acl.Users, deleted []string) {
 
 func (s *Server) recheckSessions(old, users *acl.Users, deleted []string) {
 	settled := s.users.settled.Load()
-	for _, se := range s.conns.list() {
-		if user, _ := se.who.userAndDialect(); slices.Contains(deleted, user) {
-			se.retire()
+	for _, se := range s.conns.List() {
+		if slices.Contains(deleted, se.Identity().User) {
+			se.Retire()
 			continue
 		}
-		se.recheck(old, users, settled)
+		recheck(se, old, users, settled)
 	}
 	s.hub.Each(func(k pubsub.Kind, name string, to pubsub.Subscriber) {
-		se := to.(*session)
-		user, _ := se.who.userAndDialect()
-		if u := users.Get(user); u != nil && !u.HasChannel(name, k == pubsub.Pattern) {
-			se.retire()
+		se := to.(*client.Conn)
+		if u := users.Get(se.Identity().User); u != nil && !u.HasChannel(name, k == pubsub.Pattern) {
+			se.Retire()
 		}
 	})
 }
@@ -178,32 +178,19 @@ func (s *Server) Settle(ctx context.Context) error {
 
 // recheck closes the connection if its user is gone. Before the node has settled, it also
 // does if the user's credentials differ: the client may have used an outdated password.
-func (s *session) recheck(old, users *acl.Users, settled bool) {
-	s.who.mu.Lock()
-	name, authed := s.who.user, s.who.authed
-	s.who.mu.Unlock()
-	was, is := old.Get(name), users.Get(name)
+func recheck(s *client.Conn, old, users *acl.Users, settled bool) {
+	who := s.Identity()
+	was, is := old.Get(who.User), users.Get(who.User)
 	switch {
 	case was == is:
-	case is == nil, !settled && authed && !is.SameCredentials(was):
-		s.retire()
+	case is == nil, !settled && who.Authed && !is.SameCredentials(was):
+		s.Retire()
 	}
-}
-
-// retire ends the session. A client that has asked for the change itself is answered first.
-// Any goroutine may call it; it does not block.
-func (s *session) retire() {
-	if s.end.changing.Load() {
-		s.end.retired.Store(true)
-		return
-	}
-	s.cancel()
-	go s.kill() // may block, and the caller applies the log
 }
 
 // admit authenticates a client as the default user, if that needs no password.
 func (s *session) admit() bool {
-	if u := s.srv.users.get().Get(acl.Default); u == nil || !u.Open() || s.srv.protects(s.conn.RemoteAddr()) {
+	if u := s.srv.users.get().Get(acl.Default); u == nil || !u.Open() || s.srv.protects(s.Net.RemoteAddr()) {
 		return false
 	}
 	s.trust(true)
@@ -222,7 +209,7 @@ func (s *session) authenticate(how, name, password []byte) resp.Value {
 			return s.srv.loading()
 		}
 		// The user may have been made, or the password changed, at another node just now.
-		_, _ = s.srv.opts.Backend.CatchUp(s.ctx, true) // without a leader, the known users have to do
+		_, _ = s.srv.opts.Backend.CatchUp(s.Ctx, true) // without a leader, the known users have to do
 		if !admitted() {
 			s.deny(acl.Refusal{User: string(name), Reason: acl.DeniedAuth, Object: string(how)})
 			return errWrongPass
@@ -235,19 +222,18 @@ func (s *session) authenticate(how, name, password []byte) resp.Value {
 
 // become changes the user. The grants are looked up again at the next command.
 func (s *session) become(user string) {
-	s.who.set(func(who *identity) { who.user = user })
-	s.actAs(user)
+	s.Become(user)
 	s.grants = grants{}
 }
 
 // trust says whether the client is authenticated. Others may only send small requests.
 func (s *session) trust(authed bool) {
-	s.who.set(func(who *identity) { who.authed = authed })
+	s.Set(func(who *client.Identity) { who.Authed = authed })
 	limits := resp.GuestLimits
 	if authed {
 		limits = s.requestLimits()
 	}
-	s.reader.SetLimits(limits)
+	s.Reader.SetLimits(limits)
 }
 
 // A vocabulary has the commands that rules may name. Aliases have no permissions of their

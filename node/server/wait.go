@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/fsm/num"
+	"github.com/trivetdb/trivet/node/server/internal/client"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -22,7 +23,7 @@ func wait(s *session, args [][]byte) resp.Value {
 	if !ok {
 		return errNotInteger
 	}
-	timeout, fail := parseTimeout(args[2])
+	timeout, fail := client.ParseTimeout(args[2])
 	if fail.IsError() {
 		return fail
 	}
@@ -39,7 +40,7 @@ func wait(s *session, args [][]byte) resp.Value {
 func (s *session) waitFollowers(args [][]byte, enough, timeout int64) (n int, fail resp.Value) {
 	backend, index := s.srv.opts.Backend, s.writes.acked
 	most := int(min(max(enough, 0), math.MaxInt32))
-	ctx, cancel := context.WithCancel(s.ctx)
+	ctx, cancel := context.WithCancel(s.Ctx)
 	cancel()
 	if n = backend.Followers(ctx, index, most); n >= most || s.call.inExec {
 		return n, resp.Nil
@@ -47,13 +48,13 @@ func (s *session) waitFollowers(args [][]byte, enough, timeout int64) (n int, fa
 	began := time.Now()
 	s.call.keep(args)
 	until := time.Time{}
-	if timeout != 0 && timeout < forever.Milliseconds() {
+	if timeout != 0 && timeout < client.Forever.Milliseconds() {
 		until = began.Add(time.Duration(timeout) * time.Millisecond)
 	}
 	e, err := s.waitWhile(func(ctx context.Context) { n = max(n, backend.Followers(ctx, index, most)) }, until)
 	s.call.waited += time.Since(began)
 	s.call.fault = err
-	if e == interrupted {
+	if e == client.Interrupted {
 		return n, errUnblocked
 	}
 	return n, resp.Nil
@@ -74,7 +75,7 @@ func waitAOF(s *session, args [][]byte) resp.Value {
 	case enough < 0:
 		return errWaitReplicas
 	}
-	timeout, fail := parseTimeout(args[3])
+	timeout, fail := client.ParseTimeout(args[3])
 	if fail.IsError() {
 		return fail
 	}

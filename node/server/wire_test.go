@@ -123,8 +123,8 @@ func (f *fixture) write(name string, words ...string) {
 func (f *fixture) awaitCommand(name string) {
 	f.t.Helper()
 	eventually(f.t, "a session that is busy with "+name, func() bool {
-		for _, s := range f.conns.list() {
-			if r := s.gauges.last.Load(); r != nil && r.Name == name {
+		for _, s := range f.conns.List() {
+			if r := s.Gauges.Last.Load(); r != nil && r.Name == name {
 				return true
 			}
 		}
@@ -257,7 +257,7 @@ func TestMaxClients(t *testing.T) {
 		w.closed()
 	}
 	a.Close()
-	eventually(t, "a place", func() bool { return f.conns.total() == 1 })
+	eventually(t, "a place", func() bool { return f.conns.Total() == 1 })
 	dial(t, f.redis).ask("PING", "+PONG\r\n")
 }
 

@@ -71,12 +71,12 @@ func (s *session) write(r *command.Row, args [][]byte, typed []bool) error {
 		}
 	}
 	if s.sender.note(r, args); r.TakesJob {
-		s.gauges.sources.note(r, args)
+		s.Gauges.Sources.Note(r, args)
 	}
 	s.showMonitors(r, args)
 	s.trackLogged(r, args)
 	if isDispatch(r, args) && s.sender.canBorrow() {
-		args = s.sender.noteDispatch(args, localData{s.ctx, s.srv.opts.Backend, s.who.db})
+		args = s.sender.noteDispatch(args, localData{s.Ctx, s.srv.opts.Backend, s.Who.DB})
 	}
 	c, name, sent, number := r.Command, args[0], len(args), s.popNumber(r, args)
 	fetches, cached := r.Fetches(args), caches(r, args)
@@ -100,7 +100,7 @@ func (s *session) write(r *command.Row, args [][]byte, typed []bool) error {
 	w.users, w.caches = w.users || r.ChangesUsers, cached
 	if w.group == nil {
 		w.group = groups.Get().(*fsm.Group)
-		w.began = s.who.now()
+		w.began = s.Now()
 		w.name, w.wrapped, w.fetching = append(w.name[:0], name...), w.wrapped[:0], w.fetching[:0]
 	}
 	if fetches {
@@ -143,23 +143,23 @@ func (s *session) submit() error {
 	}
 	w.group = nil
 	room := w.pops[:0]
-	s.end.changing.Store(w.users)
+	s.End.Changing.Store(w.users)
 	defer func() {
 		w.rows, w.receivers, w.lua, w.users, s.sender.signed = w.rows[:0], nil, false, false, false
 		s.logUnansweredJobActions()
 		s.lose(w.pops)
 		w.pops, w.sent = room, pipeline{}
-		s.end.changing.Store(false)
+		s.End.Changing.Store(false)
 	}()
-	s.usage.Set(budget.Writes, group.Size()-s.holds.request)
-	s.gauges.args.Store(int64(group.Size()))
+	s.Usage.Set(budget.Writes, group.Size()-s.holds.request)
+	s.Gauges.Args.Store(int64(group.Size()))
 	if size := group.Size() / group.Len(); size >= minResult && s.sender.besideWorker() {
 		if pushes := slices.ContainsFunc(w.rows, mayPush); s.sender.works() || !w.caches && !pushes {
 			s.srv.popGate.results.noteStore(size, !pushes && !s.sender.beats)
 		}
 	}
-	s.holdPushes()
-	defer s.releasePushes()
+	s.HoldPushes()
+	defer s.ReleasePushes()
 	group.Yields = true
 	w.sent = pipeline{s: s, whole: group, rest: group, wait: spaceWait{waited: min(w.burst.waited, maxSpaceWait-spacePoll)}}
 	w.sent.turn = replyTurn{
@@ -171,7 +171,7 @@ func (s *session) submit() error {
 			return err
 		}
 	}
-	if s.usage.Set(budget.Expected, 0); s.end.retired.Load() {
+	if s.Usage.Set(budget.Expected, 0); s.End.Retired.Load() {
 		return errQuit
 	}
 	return nil
@@ -197,7 +197,7 @@ func (s *session) submitSome(p *pipeline) error {
 	took := time.Since(w.began)
 	s.paceRefusals(replies)
 	if to == len(w.rows) {
-		s.usage.Set(budget.Writes, 0)
+		s.Usage.Set(budget.Writes, 0)
 		s.logSlowGroup(took, p.whole)
 		recycleGroup(p.whole)
 		p.whole, p.rest = nil, nil
@@ -252,10 +252,10 @@ func (s *session) propose(db int, group *fsm.Group, lua bool) ([]resp.Value, uin
 	}
 	group.WorkLimit, group.Worker = s.workLimit(), s.isWorker()
 	group.Neighbour = !group.Worker && s.srv.limitsQueues() && s.sender.besideWorker()
-	if s.simple {
+	if s.Simple {
 		return s.writeSimple(db, group)
 	}
-	replies, index, err := s.srv.opts.Backend.Write(s.ctx, db, group)
+	replies, index, err := s.srv.opts.Backend.Write(s.Ctx, db, group)
 	if err != nil && errors.Is(err, ErrFull) && group.Size() > surelyFits && s.sender.works() && s.sender.canBorrow() {
 		return noSpaceFor(group), 0, nil
 	}

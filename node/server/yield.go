@@ -46,11 +46,11 @@ func (s *session) yieldToWaiters(r *command.Row, args [][]byte) error {
 		return err
 	}
 	if same {
-		s.srv.opts.Backend.Taken(s.ctx, s.who.db, p.key)
+		s.srv.opts.Backend.Taken(s.Ctx, s.Who.DB, p.key)
 		p.key = p.key[:0]
 	}
 	if wait := s.srv.opts.AwaitMoved; p.mayMove && wait != nil {
-		wait(s.ctx)
+		wait(s.Ctx)
 	}
 	p.mayMove = false
 	return nil

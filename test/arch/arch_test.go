@@ -70,8 +70,10 @@ var arrows = append(machineArrows, []arrow{
 	{[]string{front + "counters"}, []string{"node/internal/stats", "resp"}},
 	{[]string{front + "reply"}, []string{"node/internal/backend", "fsm", "resp"}},
 	{[]string{front + "command"}, []string{front + "counters", front + "reply", front + "usage", "fsm", "fsm/acl", "fsm/cost", "fsm/spec", "resp"}},
+	{[]string{front + "client"}, []string{front + "budget", front + "command", front + "counters", front + "netio", front + "reply", "node/internal/backend", "node/internal/task",
+		"transport", "fsm", "fsm/num", "resp"}},
 	{[]string{front + "operator"}, []string{front + "counters", front + "reply", "node/internal/backend", "node/internal/pressure", "fsm", "fsm/acl", "fsm/cost", "fsm/num", "fsm/spec", "resp"}},
-	{[]string{front + "info"}, []string{front + "budget", front + "counters", front + "reply", "node/internal/backend", "node/internal/pressure", "node/internal/task", "node/memory", "node/internal/tick",
+	{[]string{front + "info"}, []string{front + "budget", front + "client", front + "counters", front + "reply", "node/internal/backend", "node/internal/pressure", "node/internal/task", "node/memory", "node/internal/tick",
 		"node/server/internal/pubsub", "node/internal/stats", "node/server/internal/tracking", "fsm", "fsm/acl", "resp"}},
 	{[]string{"node/server/internal/delivery"}, []string{"node/internal/task", "fsm", "resp"}},
 	{[]string{"node/server/..."}, []string{"fsm", "fsm/acl", "fsm/cost", "fsm/num", "fsm/spec", "resp"}}, // what needs no session

@@ -1,27 +1,10 @@
 package info
 
-import "time"
-
-// Clients is a census of clients. The first group of fields is about all nodes, the rest about this one.
-type Clients struct {
-	Connected, Blocked          int64
-	BlockingKeys, BlockingNoKey int // keys that clients wait for, and those whose deletion ends the wait
-	UnpausedNodes               int // without those that are known to be down, but with those that do not answer
-
-	NodeConnected, NodeBlocked           int64
-	Limit                                int
-	MaxInput, MaxOutput                  int64 // the largest buffers, in bytes
-	Subscribers, Watchers, Active, Timed int   // Timed ones are blocked with a timeout
-	WatchedKeys                          int
-	Paused                               string // none, write or all
-	PausedFor                            time.Duration
-}
-
 func writeClients(r *report) {
-	c := r.Clients()
+	c := r.Clients.Census()
 	r.line("connected_clients", c.Connected)
 	r.line("cluster_connections", truth(r.Redirect)*2*r.status.Peers) // Redis Cluster has one each way
-	r.line("maxclients", c.Limit)
+	r.line("maxclients", r.MaxClients())
 	r.line("client_recent_max_input_buffer", c.MaxInput)
 	r.line("client_recent_max_output_buffer", c.MaxOutput)
 	r.line("blocked_clients", c.Blocked)

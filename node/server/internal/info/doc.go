@@ -1,5 +1,4 @@
 // Package info reports on a server: INFO, MEMORY and the Prometheus metrics of commands and clients.
 //
-// A [Reporter] reads the server's counters and the node's status. It knows no session: the server gives it a
-// census of its [Clients].
+// A [Reporter] reads the server's counters and the node's status.
 package info

@@ -35,9 +35,9 @@ func (s *Reporter) Register(reg prometheus.Registerer) {
 			func() float64 { return float64(n.Load()) }))
 	}
 	gauge("trivet_connections", "Connected clients.", prometheus.Labels{"listener": "redis"},
-		func() float64 { return float64(s.Connections(false)) })
+		func() float64 { return float64(s.Clients.Count(false)) })
 	gauge("trivet_connections", "Connected clients.", prometheus.Labels{"listener": "classic"},
-		func() float64 { return float64(s.Connections(true)) })
+		func() float64 { return float64(s.Clients.Count(true)) })
 	gauge("trivet_blocked_clients", "Clients waiting in a blocking command.", nil, func() float64 { return float64(s.Counts.Blocked.Load()) })
 	gauge("trivet_client_held_bytes", "Memory held for clients: unread replies, requests, transactions and channel names.", nil,
 		func() float64 { return float64(s.Usage.Bytes()) })

@@ -10,6 +10,7 @@ import (
 	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/node/memory"
 	"github.com/trivetdb/trivet/node/server/internal/budget"
+	"github.com/trivetdb/trivet/node/server/internal/client"
 	"github.com/trivetdb/trivet/node/server/internal/counters"
 	"github.com/trivetdb/trivet/node/server/internal/pubsub"
 	"github.com/trivetdb/trivet/node/server/internal/tracking"
@@ -32,9 +33,8 @@ type Sources struct {
 	Redirect                               bool // followers answer MOVED
 
 	RedisVersion func() string
-	Listeners    func() []string
-	Connections  func(classic bool) int
-	Clients      func() Clients
+	MaxClients   func() int
+	Clients      *client.Registry
 	Returned     func() uint64 // popped elements that were not delivered
 	HoldsJobs    func() bool   // blocking pops wait for space
 }

@@ -48,7 +48,7 @@ func writeServer(r *report) {
 	r.line("uptime_in_days", up/86400)
 	r.line("executable", program)
 	r.line("config_file", "") // there are only flags and CONFIG SET
-	for i, l := range r.Listeners() {
+	for i, l := range r.Clients.Addresses() {
 		r.line(fmt.Sprintf("listener%d", i), l)
 	}
 }

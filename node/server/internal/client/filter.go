@@ -1,4 +1,4 @@
-package server
+package client
 
 import (
 	"fmt"
@@ -22,14 +22,14 @@ type choice struct {
 }
 
 // A filter reports whether a client passes. Any goroutine may call it.
-type filter func(*session) bool
+type filter func(*Conn) bool
 
-func (c *choice) has(s, me *session) bool {
-	if s == me && !c.withMe {
+func (ch *choice) has(c, me *Conn) bool {
+	if c == me && !ch.withMe {
 		return false
 	}
-	for _, lets := range c.filters {
-		if !lets(s) {
+	for _, lets := range ch.filters {
+		if !lets(c) {
 			return false
 		}
 	}
@@ -37,31 +37,31 @@ func (c *choice) has(s, me *session) bool {
 }
 
 // parse reads pairs of a filter and its value. ID takes several values.
-func (c *choice) parse(srv *Server, args [][]byte, errID resp.Value) resp.Value {
-	c.filters, c.ids = map[string]filter{}, map[string]map[int64]bool{}
+func (ch *choice) parse(all *Registry, args [][]byte, errID resp.Value) resp.Value {
+	ch.filters, ch.ids = map[string]filter{}, map[string]map[int64]bool{}
 	for len(args) > 1 {
 		name, value := command.Upper(args[0]), args[1]
 		args = args[2:]
 		fail := resp.Nil
 		switch what, not := strings.CutPrefix(name, "NOT-"); {
 		case what == "ID":
-			fail = c.addID(name, value, errID)
+			fail = ch.addID(name, value, errID)
 			for ; !fail.IsError() && len(args) > 0 && isNumber(args[0]); args = args[1:] {
-				fail = c.addID(name, args[0], errID)
+				fail = ch.addID(name, args[0], errID)
 			}
 		case name == "SKIPME" && (resp.Is(value, "YES") || resp.Is(value, "NO")):
-			c.withMe = resp.Is(value, "NO")
+			ch.withMe = resp.Is(value, "NO")
 		default:
 			var lets filter
-			lets, fail = srv.filterBy(what, value, not)
-			c.filters[name] = func(s *session) bool { return lets(s) != not }
+			lets, fail = all.filterBy(what, value, not)
+			ch.filters[name] = func(c *Conn) bool { return lets(c) != not }
 		}
 		if fail.IsError() {
 			return fail
 		}
 	}
 	if len(args) > 0 {
-		return errSyntax
+		return reply.Syntax
 	}
 	return resp.Nil
 }
@@ -71,16 +71,16 @@ func isNumber(arg []byte) bool {
 	return ok
 }
 
-func (c *choice) addID(name string, arg []byte, fail resp.Value) resp.Value {
+func (ch *choice) addID(name string, arg []byte, fail resp.Value) resp.Value {
 	id, ok := num.Parse(arg)
 	if !ok || id < 1 && fail.Str == errKillID.Str { // CLIENT LIST takes any number
 		return fail
 	}
-	ids := c.ids[name]
+	ids := ch.ids[name]
 	if ids == nil {
 		ids = map[int64]bool{}
-		c.ids[name] = ids
-		c.filters[name] = func(s *session) bool { return ids[s.id] == (name == "ID") }
+		ch.ids[name] = ids
+		ch.filters[name] = func(c *Conn) bool { return ids[c.ID] == (name == "ID") }
 	}
 	ids[id] = true
 	return resp.Nil
@@ -88,69 +88,60 @@ func (c *choice) addID(name string, arg []byte, fail resp.Value) resp.Value {
 
 // filterBy returns the filter with a name, for a value. Not says that the caller negates
 // it.
-func (s *Server) filterBy(name string, arg []byte, not bool) (filter, resp.Value) {
+func (r *Registry) filterBy(name string, arg []byte, not bool) (filter, resp.Value) {
 	value := string(arg)
-	equal := func(of func(*session) string) (filter, resp.Value) {
-		return func(s *session) bool { return of(s) == value }, resp.Nil
+	equal := func(of func(*Conn) string) (filter, resp.Value) {
+		return func(c *Conn) bool { return of(c) == value }, resp.Nil
 	}
 	switch name {
 	case "TYPE":
 		kind, fail := clientType(arg)
-		return func(s *session) bool { return s.gauges.kind() == kind }, fail
+		return func(c *Conn) bool { return c.Gauges.kind() == kind }, fail
 	case "ADDR":
-		return equal(func(s *session) string { return s.conn.RemoteAddr().String() })
+		return equal(func(c *Conn) string { return c.Net.RemoteAddr().String() })
 	case "LADDR":
-		return equal(func(s *session) string { return s.conn.LocalAddr().String() })
+		return equal(func(c *Conn) string { return c.Net.LocalAddr().String() })
 	case "IP":
-		return equal(func(s *session) string {
-			host, _, _ := net.SplitHostPort(s.conn.RemoteAddr().String())
+		return equal(func(c *Conn) string {
+			host, _, _ := net.SplitHostPort(c.Net.RemoteAddr().String())
 			return host
 		})
 	case "USER":
-		if s.users.get().Get(value) == nil {
+		if !r.HasUser(value) {
 			return nil, errNoSuchUser(arg)
 		}
-		return equal(told(func(who *identity) string { return who.user }))
+		return equal(func(c *Conn) string { return c.Identity().User })
 	case "NAME":
-		return equal(told(func(who *identity) string { return who.name }))
+		return equal(func(c *Conn) string { return c.Identity().Name })
 	case "LIB-NAME":
-		return equal(told(func(who *identity) string { return who.libName }))
+		return equal(func(c *Conn) string { return c.Identity().LibName })
 	case "LIB-VER":
-		return equal(told(func(who *identity) string { return who.libVer }))
+		return equal(func(c *Conn) string { return c.Identity().libVer })
 	case "DB":
 		if !isNumber(arg) {
 			return nil, errDBIndex
 		}
-		return equal(told(func(who *identity) string { return strconv.Itoa(who.db) }))
+		return equal(func(c *Conn) string { return strconv.Itoa(c.Identity().DB) })
 	case "FLAGS":
-		return lettersOf((*session).flags, clientFlags, "flags", value, not)
+		return lettersOf((*Conn).flags, clientFlags, "flags", value, not)
 	case "CAPA":
-		return lettersOf(told(func(who *identity) string { return who.capa }), capaRedirect, "capa", value, not)
+		return lettersOf(func(c *Conn) string { return c.Identity().capa }, capaRedirect, "capa", value, not)
 	case "MAXAGE", "IDLE":
 		least, fail := seconds(strings.ToLower(name), arg)
 		if not {
-			fail = errSyntax
+			fail = reply.Syntax
 		}
 		if name == "IDLE" {
-			return func(s *session) bool { return s.gauges.idleSeconds(time.Now()) >= least }, fail
+			return func(c *Conn) bool { return c.Gauges.idleSeconds(time.Now()) >= least }, fail
 		}
-		return func(s *session) bool { return int64(time.Since(s.who.born).Seconds()) >= least }, fail
+		return func(c *Conn) bool { return int64(time.Since(c.Born).Seconds()) >= least }, fail
 	}
-	return nil, errSyntax
-}
-
-// told returns a function that reads a part of the identity.
-func told(part func(*identity) string) func(*session) string {
-	return func(s *session) string {
-		s.who.mu.Lock()
-		defer s.who.mu.Unlock()
-		return part(&s.who)
-	}
+	return nil, reply.Syntax
 }
 
 // lettersOf returns a filter for clients that have all letters of value. Known has all
 // letters that there are.
-func lettersOf(of func(*session) string, known, what, value string, not bool) (filter, resp.Value) {
+func lettersOf(of func(*Conn) string, known, what, value string, not bool) (filter, resp.Value) {
 	fail := resp.Nil
 	if strings.Trim(value, known) != "" {
 		where := "provided"
@@ -159,8 +150,8 @@ func lettersOf(of func(*session) string, known, what, value string, not bool) (f
 		}
 		fail = resp.Err(fmt.Sprintf("ERR Unknown %s found in the %s filter: %s", what, where, reply.Shown([]byte(value), reply.MaxShown)))
 	}
-	return func(s *session) bool {
-		has := of(s)
+	return func(c *Conn) bool {
+		has := of(c)
 		for _, letter := range value {
 			if !strings.ContainsRune(has, letter) {
 				return false
@@ -175,7 +166,7 @@ const (
 	capaRedirect = "r"
 )
 
-// clientType reads a client type into the form of gauges.kind.
+// clientType reads a client type into the form of Gauges.kind.
 func clientType(arg []byte) (string, resp.Value) {
 	switch name := strings.ToLower(string(arg)); name {
 	case "normal", "master", "replica", "pubsub":

@@ -1,4 +1,4 @@
-package server
+package client
 
 import (
 	"net/url"
@@ -16,7 +16,8 @@ type sources struct {
 	keys atomic.Pointer[string]
 }
 
-func (s *sources) note(r *command.Row, args [][]byte) {
+// Note is called for each command that takes jobs.
+func (s *sources) Note(r *command.Row, args [][]byte) {
 	const most = 1 << 10 // bytes
 	size := 0
 	for _, arg := range args {

@@ -1,0 +1,261 @@
+package client
+
+import (
+	"container/list"
+	"context"
+	"log/slog"
+	"net"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/trivetdb/trivet/node/internal/backend"
+	"github.com/trivetdb/trivet/node/server/internal/budget"
+	"github.com/trivetdb/trivet/node/server/internal/counters"
+)
+
+const (
+	// QuietTime is how long a connection must have been quiet before a server that stops
+	// closes it between two commands.
+	QuietTime = 500 * time.Millisecond
+	// NewcomerGrace is how long a newcomer keeps its place for certain.
+	NewcomerGrace = time.Second
+	// maxOperators bounds the connections to the socket in the data directory. They count
+	// apart, so that an operator gets in when clients have taken all other places.
+	maxOperators = 32
+)
+
+// Config is what a Registry needs. All fields are required.
+type Config struct {
+	Ctx          context.Context // ends when the remaining connections are cut off
+	Node         string          // its name, for CLIENT LIST
+	FirstID      int64           // client IDs begin after it
+	Linearizable bool            // how new connections read
+	WriteTimeout time.Duration
+	GuestTime    time.Duration
+	SessionBytes int64 // the size of a session, with its Conn
+	Budget       *budget.Budget
+	Counts       *counters.Totals
+	Log          *slog.Logger
+	Backend      backend.Backend // asks the other members
+	HasUser      func(name string) bool
+	Untracked    func(error) // see netio.Config
+}
+
+// A Registry has a server's listeners and connections. Any goroutine may call its methods.
+//
+// A newcomer is a session whose client has not authenticated, or not sent any command yet.
+// Anybody can open any number of these. So they are ended after GuestTime, take at
+// most half of the places, and when all places are taken the oldest one makes room.
+type Registry struct {
+	Config
+	Pause       Pause
+	MaxMessages atomic.Int64 // unread bytes of a subscriber or monitor; 0 is no limit
+	Stopping    atomic.Bool  // set under the lock
+
+	lastID  atomic.Int64
+	running sync.WaitGroup // conns, refusals, and snapshots that clients asked for
+
+	mu        sync.Mutex // guards what follows
+	listeners map[net.Listener]bool
+	conns     map[int64]*Conn
+	newcomers list.List // of *Conn, the oldest first
+	operators int       // among conns
+}
+
+// NewRegistry returns one without listeners.
+func NewRegistry(cfg Config) *Registry {
+	r := &Registry{Config: cfg, listeners: map[net.Listener]bool{}, conns: map[int64]*Conn{}}
+	r.lastID.Store(cfg.FirstID)
+	return r
+}
+
+// add adds a session unless there are too many. Oldest is a newcomer that made room for it
+// and must be ended. A refusal counts as running too, so that Shutdown waits for it.
+func (r *Registry) add(c *Conn, most int) (full, stopping bool, oldest *Conn) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.Stopping.Load() {
+		return false, true, nil
+	}
+	r.running.Add(1)
+	if c.Operator {
+		if full = r.operators >= maxOperators; !full {
+			r.operators++
+			r.conns[c.ID] = c
+		}
+		return full, false, nil
+	}
+	full = len(r.conns)-r.operators >= most
+	if full || r.newcomers.Len() >= max(1, most/2) {
+		if oldest = r.oldestNewcomer(NewcomerGrace); oldest != nil {
+			r.drop(oldest)
+			full = false
+		}
+	}
+	if !full {
+		r.conns[c.ID] = c
+		c.newcomer = r.newcomers.PushBack(c)
+	}
+	return full, false, oldest
+}
+
+func (r *Registry) remove(c *Conn) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.drop(c)
+}
+
+// drop forgets a session, if it was not dropped before. It needs the lock.
+func (r *Registry) drop(c *Conn) {
+	if r.conns[c.ID] == nil {
+		return
+	}
+	delete(r.conns, c.ID)
+	if c.Operator {
+		r.operators--
+	}
+	r.promote(c)
+}
+
+// promote makes a newcomer an ordinary client. It needs the lock.
+func (r *Registry) promote(c *Conn) {
+	if c.newcomer != nil {
+		r.newcomers.Remove(c.newcomer)
+		c.newcomer = nil
+	}
+}
+
+// oldestNewcomer returns the oldest one if it is older than age, else nil. It needs the
+// lock.
+func (r *Registry) oldestNewcomer(age time.Duration) *Conn {
+	first := r.newcomers.Front()
+	if first == nil {
+		return nil
+	}
+	c := first.Value.(*Conn)
+	if time.Since(c.Born) < age {
+		return nil
+	}
+	return c
+}
+
+// takeNewcomer removes and returns a newcomer that is older than age, nil for none.
+func (r *Registry) takeNewcomer(age time.Duration) *Conn {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	c := r.oldestNewcomer(age)
+	if c != nil {
+		r.drop(c)
+	}
+	return c
+}
+
+// Find returns the session with an ID, or nil.
+func (r *Registry) Find(id int64) *Conn {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.conns[id]
+}
+
+// List returns the conns, the oldest first.
+func (r *Registry) List() []*Conn {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	list := make([]*Conn, 0, len(r.conns))
+	for _, c := range r.conns {
+		list = append(list, c)
+	}
+	slices.SortFunc(list, func(a, b *Conn) int { return int(a.ID - b.ID) })
+	return list
+}
+
+// Count returns the number of conns on the classic port, or on the other.
+func (r *Registry) Count(classic bool) int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	n := 0
+	for _, c := range r.conns {
+		if c.Classic == classic {
+			n++
+		}
+	}
+	return n
+}
+
+func (r *Registry) Total() int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return len(r.conns)
+}
+
+// ComeIn makes a newcomer an ordinary client, once it has authenticated and sent a command.
+func (c *Conn) ComeIn() {
+	if c.isNew && c.Who.Authed {
+		c.isNew = false
+		c.all.mu.Lock()
+		defer c.all.mu.Unlock()
+		c.all.promote(c)
+	}
+}
+
+// EndIdle closes the connections of newcomers that are late, and of clients that were silent for longer than
+// limit, unless that is 0. As in Redis, the limit does not apply to blocked clients and subscribers.
+func (r *Registry) EndIdle(limit time.Duration) {
+	for c := r.takeNewcomer(r.GuestTime); c != nil; c = r.takeNewcomer(r.GuestTime) {
+		c.EndFor(counters.EndedAsNewcomer)
+	}
+	if limit == 0 {
+		return
+	}
+	for _, c := range r.List() {
+		if since := c.Gauges.Idle.Load(); since != 0 && time.Since(time.UnixMilli(since)) > limit {
+			c.Kill()
+		}
+	}
+}
+
+// Go runs f in a goroutine that Stop waits for.
+func (r *Registry) Go(f func(context.Context)) { r.running.Go(func() { f(r.Ctx) }) }
+
+// Stop closes the listeners, and ends each session once its client is quiet. Sessions in the middle of a request
+// finish it. It reports whether all have ended before ctx.
+func (r *Registry) Stop(ctx context.Context) bool {
+	r.mu.Lock()
+	r.Stopping.Store(true)
+	for l := range r.listeners {
+		l.Close()
+	}
+	r.mu.Unlock()
+	r.EndReads(QuietTime)
+	done := make(chan struct{})
+	go func() {
+		r.running.Wait()
+		close(done)
+	}()
+	select {
+	case <-done:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// EndReads ends each session's wait for more requests once its client has been quiet for a time. A read that is
+// ended this way does not end a session in the middle of a request.
+func (r *Registry) EndReads(quiet time.Duration) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	now := time.Now()
+	for _, c := range r.conns {
+		since := now
+		if idle := c.Gauges.Idle.Load(); idle != 0 {
+			since = time.UnixMilli(idle)
+		}
+		c.Net.SetReadDeadline(since.Add(quiet))
+		if b := c.Blocked.Load(); b != nil {
+			b.Notify(Nothing)
+		}
+	}
+}
