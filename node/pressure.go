@@ -24,7 +24,7 @@ func (c *Config) gauge() pressure.Gauge {
 		return pressure.Gauge{}
 	}
 	limit := min(max(c.memory/4*5, leastMemory), memory.Allowed("/"), memory.Machine("/"))
-	return pressure.Gauge{Heap: pressure.Process(), Memory: limit, Ceiling: memory.Ceiling("/"), Gaps: heapGaps}
+	return pressure.Gauge{Heap: new(memory.Process), Memory: limit, Ceiling: memory.Ceiling("/"), Gaps: heapGaps}
 }
 
 func heapGaps() int64 {

@@ -8,8 +8,6 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
-	"sync/atomic"
-	"time"
 )
 
 // The runtime's soft memory limit, as a percentage of the cgroup's limit. The rest is for garbage that a
@@ -42,11 +40,8 @@ func followHeap(allowed int64) {
 	runtime.AddCleanup(new(*byte), followHeap, allowed)
 }
 
-// tuned is set once the process has called TuneGC.
-var tuned atomic.Bool
-
 // TuneGC tunes the garbage collector for a process that runs one node. It derives the runtime's
-// memory limit from the cgroup's, and enables [CollectAfterSnapshot].
+// memory limit from the cgroup's.
 //
 // Call TuneGC and start before opening the node, so that loading its snapshot leaves few gaps in
 // the heap. Until its context ends, start adjusts GOGC to the heap size and load, and returns free
@@ -54,38 +49,11 @@ var tuned atomic.Bool
 //
 // GOMEMLIMIT and GOGC in the environment take precedence.
 func TuneGC(log *slog.Logger) (start func(context.Context)) {
-	tuned.Store(true)
 	limitHeap(log)
 	return func(ctx context.Context) {
 		startPacer(ctx, Allowed("/"))
 		go newScavenger().run(ctx)
 	}
-}
-
-// collectWithin is how long CollectAfterSnapshot waits for the runtime to collect by itself.
-const collectWithin = 2 * time.Second
-
-// CollectAfterSnapshot sees to a collection soon after a snapshot has released its frozen view of the
-// state. The view may have kept a lot of garbage alive, and an idle node allocates too little to
-// trigger a collection. A busy node is left alone: after a forced collection the runtime would release
-// pages that it needs again at once. It does nothing unless the process has called [TuneGC].
-func CollectAfterSnapshot() {
-	if !tuned.Load() {
-		return
-	}
-	enough := collections() + 2 // the first may have begun already, and have marked the view
-	time.AfterFunc(collectWithin, func() {
-		if collections() < enough {
-			runtime.GC()
-		}
-	})
-}
-
-// collections returns how many collections have finished.
-func collections() uint64 {
-	cycles := []metrics.Sample{{Name: "/gc/cycles/total:gc-cycles"}}
-	metrics.Read(cycles)
-	return cycles[0].Value.Uint64()
 }
 
 // limitHeap makes the garbage collector work harder as the process nears its cgroup's memory

@@ -13,6 +13,7 @@ import (
 // twice the memory of its data even when it is nearly idle.
 const (
 	targetGarbage = 48 << 20 // bytes allocated between two collections
+	minGarbage    = 32 << 20 // the least that gapShare leaves
 	minGOGC       = 25
 	busyGOGC      = 100 // the most that load alone asks for
 	maxGOGC       = 400

@@ -2,8 +2,8 @@ package memory
 
 import (
 	"context"
-	"runtime/debug"
 	"runtime/metrics"
+	"sync/atomic"
 	"time"
 
 	"github.com/trivetdb/trivet/node/internal/tick"
@@ -46,6 +46,13 @@ type scavenger struct {
 	rested        time.Time
 }
 
+// unseen is set while the last collection may have taken much for live that is garbage.
+var unseen atomic.Bool
+
+// ExpectGarbage says that much of the live heap may have become garbage, as when a snapshot ends. The process then
+// collects it once it is idle, because an idle one allocates too little to trigger a collection.
+func ExpectGarbage() { unseen.Store(true) }
+
 func newScavenger() *scavenger {
 	s := &scavenger{}
 	for _, name := range []string{
@@ -81,11 +88,14 @@ func (s *scavenger) check() bool {
 	if began.Before(s.rested) {
 		least *= 6
 	}
-	if s.checks <= idleChecks || garbage+sample(sampleFree) < least+min(s.idleAllocated, 3*least) {
+	if s.checks <= idleChecks {
+		return false
+	}
+	if !unseen.Swap(false) && garbage+sample(sampleFree) < least+min(s.idleAllocated, 3*least) {
 		return false
 	}
 	s.idleAllocated = 0
-	debug.FreeOSMemory()
+	Collect()
 	s.rested = began.Add(min(restFactor*time.Since(began), 2*time.Minute))
 	return true
 }

@@ -33,6 +33,10 @@ func TestScavenger(t *testing.T) {
 	if q.check() {
 		t.Error("memory was released again")
 	}
+	ExpectGarbage()
+	if !q.check() || q.check() {
+		t.Error("expected garbage was not collected exactly once")
+	}
 }
 
 // TestScavengerIdle creates as little garbage between checks as an idle node does, which is not worth a

@@ -104,7 +104,6 @@ func (s *session) readLong(r *command.Row, args [][]byte, limit int) (resp.Value
 		return resp.Nil, ErrNoLeader
 	}
 	defer s.srv.longReads.leave()
-	s.srv.garbage.MakeRoom()
 	return s.readThrottled(longRead, r, args)
 }
 
@@ -196,7 +195,6 @@ func (s *session) enterReads() error {
 		return ErrNoLeader
 	}
 	s.reads.slot = true
-	s.srv.garbage.MakeRoom()
 	return nil
 }
 

@@ -91,7 +91,7 @@ func (s *session) output(v resp.Value) (int, error) {
 		s.EndFor(counters.EndedByReplies)
 		return 0, io.ErrClosedPipe
 	}
-	s.srv.garbage.Made(size)
+	s.srv.opts.Views.Pace(size)
 	if len(s.popped) > 0 {
 		s.Out.Keep(replyCopies * size)
 	}

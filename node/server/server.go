@@ -17,7 +17,6 @@ import (
 	"github.com/trivetdb/trivet/node/internal/spool"
 	"github.com/trivetdb/trivet/node/internal/stats"
 	"github.com/trivetdb/trivet/node/internal/tick"
-	"github.com/trivetdb/trivet/node/memory"
 	"github.com/trivetdb/trivet/node/queues"
 	"github.com/trivetdb/trivet/node/server/internal/budget"
 	"github.com/trivetdb/trivet/node/server/internal/client"
@@ -132,7 +131,6 @@ type Server struct {
 	crowd       *crowd
 	heldWrites  reminder
 	heldUploads reminder
-	garbage     memory.Collector // of large replies
 	counts      counters.Totals
 	info        *info.Reporter
 	history     stats.Recorder

@@ -31,12 +31,12 @@ func (r Relief) Shed() {
 	for kind := range snapshot + 1 {
 		found := r.burdens(kind)
 		if found != nil && !measured {
-			r.collect()
+			r.collect(r.expectCollection)
 			found, measured = r.burdens(kind), true
 		}
 		if found != nil {
 			r.end(found)
-			r.collect()
+			r.collect(r.expectCollection)
 		}
 	}
 }
@@ -46,7 +46,7 @@ func (r Relief) Shed() {
 func (r Relief) Vacate() {
 	r.end(r.find(func(*view) bool { return true }))
 	if r.Gauge.Heap != nil {
-		r.collect()
+		r.collect(r.expectCollection)
 	}
 }
 
@@ -62,13 +62,13 @@ func (r Relief) burdens(kind Kind) []*view {
 		}
 		// A view that began at a peak keeps the replies and pops of that moment, although the heap does not rise.
 		keeps := held.low.rise(now) >= r.Gauge.Memory/burdenShare || kind == Digest && now.Level == Critical
-		return keeps && (held.cancel != nil || kind == snapshot) && (now.Level >= from || r.Cramped())
+		return keeps && (held.cancel != nil || kind == snapshot) && (now.Level >= from || r.NearCeiling())
 	})
 }
 
-// Cramped reports whether the process is within an eighth of its ceiling. The live heap may be far smaller: objects
+// NearCeiling reports whether the process is within an eighth of its ceiling. The live heap may be far smaller: objects
 // never move, so a few of them can keep many pages.
-func (r Relief) Cramped() bool {
+func (r Relief) NearCeiling() bool {
 	return r.Gauge.Ceiling > 0 && r.Gauge.Heap.Used() > r.Gauge.Ceiling/8*7
 }
 
@@ -94,29 +94,19 @@ func (r Relief) end(views []*view) {
 // Fits reports whether the process can take so many more bytes and leave an eighth of its memory. It collects
 // garbage before it says no.
 func (r Relief) Fits(bytes int64) bool {
-	g := r.Gauge
-	fits := func() bool { return g.Heap == nil || g.Heap.Used()+bytes <= g.Memory/8*7 }
-	if !fits() {
-		r.collect()
-	}
-	return fits()
+	return r.Gauge.Heap == nil || r.fits(bytes, r.Gauge.Memory/8*7, r.expectCollection)
 }
 
-// Prepare collects garbage if one large allocation would bring the process close to being killed. The brake would be
+// Prepare collects garbage if one large allocation would bring the process close to being killed. Pace would be
 // too late for that, and the garbage may have been live at its last look.
 func (r Relief) Prepare(bytes int64) {
-	if g := r.Gauge; g.Ceiling > 0 && bytes >= g.Ceiling/32 && g.Heap.Used()+bytes > g.Ceiling/16*15 {
-		r.collect()
+	if ceiling := r.Gauge.Ceiling; ceiling > 0 && bytes >= ceiling/32 {
+		r.fits(bytes, ceiling/16*15, r.expectCollection)
 	}
 }
 
-// Brake is Views.Pace for a long entry or read, whose garbage is not in proportion to any bytes.
-func (r Relief) Brake() { r.brake.pass(r.Gauge, brakeBytes, r.expectCollection) }
-
-func (r Relief) collect() {
-	r.expectCollection()
-	r.brake.collect(r.Gauge.Heap)
-}
+// PaceWork is Views.Pace for a long entry or read, whose garbage is not in proportion to any bytes.
+func (r Relief) PaceWork() { r.pace(paceBytes, r.expectCollection) }
 
 func (r Relief) expectCollection() {
 	r.Busy(time.Duration(1+r.Gauge.Read().Live/collectPerSecond) * time.Second)
@@ -138,7 +128,7 @@ func (r Relief) MakeRoom(patience time.Duration) error {
 		return nil
 	}
 	fits := func() bool { // with enough to spare to get some work done before the next collection
-		r.collect()
+		r.collect(r.expectCollection)
 		return g.Heap.Used() < g.Ceiling-margin*5/4
 	}
 	for deadline := time.Now().Add(patience); !fits(); {

@@ -127,24 +127,6 @@ func TestMakeRoom(t *testing.T) {
 	}
 }
 
-func TestProcess(t *testing.T) {
-	const size = 32 * mib
-	heap := Process()
-	data := make([]byte, size)
-	for i := 0; i < size; i += 1024 {
-		data[i] = 1
-	}
-	_, before := heap.Live()
-	heap.Collect()
-	if live, after := heap.Live(); live < size || heap.Used() < size || after == before || data[0] != 1 {
-		t.Errorf("%d bytes are live and %d used after %d collections", live, heap.Used(), after-before)
-	}
-	heap.Collect()
-	if live, _ := heap.Live(); live >= size {
-		t.Errorf("%d bytes are still live", live)
-	}
-}
-
 func TestPrepare(t *testing.T) {
 	for _, c := range []struct{ held, garbage, bytes, want int64 }{{340, 85, 85, 0}, {200, 85, 85, 85}, {420, 55, 8, 55}} {
 		r, h := newRelief(c.held)

@@ -48,9 +48,9 @@ func (c Cancelled) Error() string {
 // Views has the frozen views that are being read. Each keeps the memory and the cold segments of all that has
 // changed since it was taken. Its methods may be called concurrently. The zero value is ready for use.
 type Views struct {
-	Gauge Gauge
-	Log   *slog.Logger // may be nil
-	brake brake
+	Gauge   Gauge
+	Log     *slog.Logger // may be nil
+	garbage garbage
 
 	snapshotGone atomic.Uint64 // the first collection that cannot have seen the last snapshot's view
 
@@ -87,6 +87,18 @@ func (v *Views) Stream(kind Kind, w io.Writer, encode func(io.Writer) error, rel
 	from.Close()
 	<-held.released
 	return err
+}
+
+// A pacedWriter calls Pace before each write.
+type pacedWriter struct {
+	io.Writer
+	views *Views
+}
+
+// Write implements io.Writer.
+func (w pacedWriter) Write(b []byte) (int, error) {
+	w.views.Pace(len(b))
+	return w.Writer.Write(b)
 }
 
 // Read records the view of a long read until released is called. Cancel must not block.

@@ -41,7 +41,7 @@ func (g *governor) measure() pressure.Level {
 		return max(now.Level, pressure.Level(g.least.Load()))
 	}
 	var least pressure.Level
-	if g.relief.Cramped() { // evicting everything frees whole pages
+	if g.relief.NearCeiling() { // evicting everything frees whole pages
 		least = pressure.Tight
 	}
 	g.least.Store(int64(least))
@@ -104,7 +104,7 @@ func (g *governor) beforeEntry(index uint64) {
 	}
 	m.evictor.catchUp()
 	if level >= pressure.Tight && m.abandoned.Load() == nil {
-		g.relief.Brake()
+		g.relief.PaceWork()
 		if err := g.free(patience); err != nil {
 			m.abandon(advise(err, m.footprint().Pinned, 0))
 		}
@@ -122,7 +122,7 @@ func (g *governor) beforeSlice() {
 // inEntry is called while an entry runs, and panics if that has to end.
 func (g *governor) inEntry() {
 	m := g.m
-	g.relief.Brake()
+	g.relief.PaceWork()
 	if g.measure() >= pressure.Tight && m.abandoned.Load() == nil {
 		if err := g.free(patience); err != nil {
 			m.abandon(advise(err, 0, m.footprint().Cold))

@@ -84,7 +84,7 @@ func (m *machine) readForked(r *fsm.Request) (resp.Value, error) {
 	end := &cancellable{m: m}
 	defer m.views.Read(func() { end.cancelled.Store(true) })()
 	defer fork.Release()
-	r.Interrupter, r.Progress = end, func(int) { m.governor.relief.Brake() }
+	r.Interrupter, r.Progress = end, func(int) { m.governor.relief.PaceWork() }
 	if r.Notices != nil {
 		return fork.Read(*r), nil
 	}

@@ -299,7 +299,7 @@ func (m *machine) progress(steps int) {
 
 // readProgress is called by long reads.
 func (m *machine) readProgress(steps int) {
-	m.governor.relief.Brake()
+	m.governor.relief.PaceWork()
 	m.activity.report(steps)
 }
 

@@ -135,7 +135,7 @@ func (s *snapshot) release() {
 	if s.frozen = nil; s.unpin != nil {
 		s.unpin()
 	}
-	memory.CollectAfterSnapshot()
+	memory.ExpectGarbage()
 }
 
 // coldBalance returns the bytes that were written to segments less those that are cold. It grows by what

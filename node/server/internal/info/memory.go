@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math"
 	"runtime"
-	rtdebug "runtime/debug"
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
@@ -16,7 +15,7 @@ import (
 
 // Purge answers MEMORY PURGE. It collects garbage first, which may take long on a large heap.
 func Purge() resp.Value {
-	rtdebug.FreeOSMemory()
+	memory.Collect()
 	return resp.OK
 }
 

@@ -6,13 +6,13 @@ import (
 )
 
 // Garbage never reaches the ceiling, and costs few collections, whatever is live.
-func TestBrake(t *testing.T) {
+func TestPace(t *testing.T) {
 	const garbage = 600 // MiB, of which each write leaves one
 	for held := int64(0); held <= 500; held += 100 {
 		r, h := newRelief(held)
 		before, peak := h.collections.Load(), int64(0)
 		err := r.Stream(Backup, io.Discard, func(w io.Writer) (err error) {
-			for part, i := make([]byte, brakeBytes), 0; i < garbage && err == nil; i++ {
+			for part, i := make([]byte, paceBytes), 0; i < garbage && err == nil; i++ {
 				peak = max(peak, held+h.garbage.Add(1))
 				_, err = w.Write(part)
 			}
@@ -25,13 +25,13 @@ func TestBrake(t *testing.T) {
 	}
 }
 
-func TestBrakeFollowsShrinkingHeap(t *testing.T) {
+func TestPaceFollowsShrinkingHeap(t *testing.T) {
 	r, h := newRelief(500)
-	r.Pace(brakeBytes)
+	r.Pace(paceBytes)
 	h.held.Store(300)
-	r.Pace(brakeBytes)
+	r.Pace(paceBytes)
 	h.garbage.Store(150)
-	if r.Pace(brakeBytes); h.garbage.Load() > 0 {
+	if r.Pace(paceBytes); h.garbage.Load() > 0 {
 		t.Error("it waits for the heap that it saw first")
 	}
 }
