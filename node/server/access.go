@@ -12,6 +12,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/internal/web"
 	"github.com/trivetdb/trivet/node/server/internal/command"
+	"github.com/trivetdb/trivet/node/server/internal/config"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -140,7 +141,7 @@ func (s *session) deny(r acl.Refusal) {
 }
 
 func (s *Server) deny(r acl.Refusal, context, client string) {
-	s.aclLog.Add(r, context, client, s.limits.aclMaxLen.Load())
+	s.aclLog.Add(r, context, client, min(s.settings.Load().Int("acllog-max-len", config.DefaultACLMaxLen), fsm.MaxDenied))
 }
 
 // Refused logs what scripts of this node's clients were denied.
@@ -208,12 +209,7 @@ var errProtected = resp.Err("DENIED Redis is running in protected mode because p
 
 // protectedMode reports whether clients from other machines are refused as long as the
 // default user needs no password.
-func (s *Server) protectedMode() bool {
-	if value, ok := s.settings.Load().Get("protected-mode"); ok {
-		return value == "yes"
-	}
-	return !s.opts.Unprotected
-}
+func (s *Server) protectedMode() bool { return s.config.Value("protected-mode") == "yes" }
 
 // isRemote reports whether an address is on another machine, as far as it tells.
 func isRemote(addr net.Addr) bool {

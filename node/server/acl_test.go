@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/fsm/acl"
+	"github.com/trivetdb/trivet/node/server/internal/config"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -245,7 +246,7 @@ func TestACLLog(t *testing.T) {
 	for i := range 200 {
 		joe.ask(fmt.Sprint("GET x", i), noKey)
 	}
-	if n := len(root.value("ACL LOG 1000").Elems); n != defaultACLMaxLen {
+	if n := len(root.value("ACL LOG 1000").Elems); n != config.DefaultACLMaxLen {
 		t.Errorf("%d entries are kept", n)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/node/server/internal/config"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -44,7 +45,7 @@ func TestWorkLimitOfUser(t *testing.T) {
 // A reply that no output buffer may hold is sent as the client reads it, and messages wait for its end.
 func TestOversizedReply(t *testing.T) {
 	t.Parallel()
-	const size, count = 1 << 20, maxReplies>>20 + 4
+	const size, count = 1 << 20, config.MaxReplies>>20 + 4
 	f := start(t, Options{ClientMemory: 16 << 20})
 	admin, w := dial(t, f.redis), dial(t, f.redis)
 	admin.sendWords("EVAL", "local s = ('x'):rep(ARGV[1]) for i = 1, ARGV[2] do redis.call('RPUSH', 'l', s) end", "0", strconv.Itoa(size), strconv.Itoa(count))

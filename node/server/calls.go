@@ -6,6 +6,7 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/server/internal/command"
+	"github.com/trivetdb/trivet/node/server/internal/latency"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -40,3 +41,57 @@ func (s *session) countCalls(r *command.Row, took time.Duration, n uint64) {
 	s.Gauges.Ran.Add(int64(n))
 	s.srv.counts.Ran(&r.Stats, took, n)
 }
+
+// logSlow looks at how long a command took, for SLOWLOG and LATENCY.
+//
+// The time is that from reading the command to its reply, so that of a write includes its
+// way through the log. What a client waited for on purpose, as in BRPOP or WAIT, does not
+// count.
+func (s *session) logSlow(r *command.Row, took time.Duration, args [][]byte) {
+	if s.srv.latency.Ran(r, took) {
+		s.srv.latency.AddSlow(&s.Conn, r, took, args, 0)
+	}
+}
+
+// logSlowGroup is logSlow for the writes that went through the log together. They make one
+// entry, with the arguments of the first and the number of the others.
+func (s *session) logSlowGroup(took time.Duration, g *fsm.Group) {
+	w := &s.writes
+	if len(w.rows) == 0 {
+		return
+	}
+	first := w.rows[0]
+	if s.srv.latency.Ran(first, took) {
+		args := g.First()[w.wrapped[0]:]
+		args[0] = w.name
+		s.srv.latency.AddSlow(&s.Conn, first, took, args, len(w.rows)-1)
+	}
+}
+
+// logSlow is logSlowGroup for what a transaction sent.
+func (tx *transaction) logSlow(s *session, took time.Duration) {
+	var first *queued
+	count := 0
+	for i := range tx.queue {
+		if q := &tx.queue[i]; q.row.Command != nil {
+			if count++; first == nil {
+				first = q
+			}
+		}
+	}
+	if first == nil {
+		return
+	}
+	if s.srv.latency.Ran(first.row, took) {
+		s.srv.latency.AddSlow(&s.Conn, first.row, took, first.args, count-1)
+	}
+}
+
+// The events of LATENCY that the node reports.
+const (
+	EventSync  = latency.EventSync
+	EventApply = latency.EventApply
+)
+
+// Delayed tells LATENCY how long something took. Any goroutine may call it.
+func (s *Server) Delayed(event string, took time.Duration) { s.latency.Delayed(event, took) }

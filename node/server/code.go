@@ -8,6 +8,7 @@ import (
 
 	"github.com/trivetdb/trivet/node/server/internal/client"
 	"github.com/trivetdb/trivet/node/server/internal/command"
+	"github.com/trivetdb/trivet/node/server/internal/info"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -48,7 +49,8 @@ func (s *Server) bind() []localFunc {
 	all := code{}
 	for _, family := range []code{
 		connectionCode, ofConn(client.Commands()), ofNode(s.table.Commands()), infoCode, configCode, queueCode, transactionCode, scriptCode, pubsubCode,
-		trackingCode, slowlogCode, latencyCode, monitorCode, waitCode, debugCode,
+		trackingCode, ofNode(s.latency.Commands()), monitorCode, waitCode, debugCode,
+		ofConn(map[string]client.Func{"RAFT|HISTORY": client.Everywhere(s.info.History, info.JoinHistories)}),
 		lolwutCode, aclCode, simpleCode, operatorCode(),
 	} {
 		maps.Copy(all, family)

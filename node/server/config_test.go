@@ -154,20 +154,6 @@ func TestMaxMemorySetting(t *testing.T) {
 	}
 }
 
-// What CONFIG shows has a value, and what can be set is shown.
-func TestParametersAreSettings(t *testing.T) {
-	f := start(t, Options{})
-	for name := range parameters {
-		value := f.parameter(name)
-		if form, err := fsm.ParseSetting(name, value); err == nil && form != value {
-			t.Errorf("%s is %q, and reads as %q", name, value, form)
-		}
-	}
-	if len(parameters) < 10 {
-		t.Error("too few parameters")
-	}
-}
-
 func TestNewEventClassesNeedTheirLevel(t *testing.T) {
 	f := start(t, Options{})
 	f.node.set(func() { f.node.state = fsm.NewStateAt(fsm.LevelAnswers) })

@@ -13,5 +13,3 @@
 // before the Backend has answered. If the Backend cannot tell what became of a write, the
 // connection closes without a reply.
 package server
-
-//go:generate go test -run TestConfigDocs -rewrite-config

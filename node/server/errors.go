@@ -30,14 +30,6 @@ func (s *Server) notDone(err error) resp.Value { return reply.NotDone(s.opts.Bac
 
 func (s *Server) loading() resp.Value { return reply.Loading(s.opts.Backend) }
 
-func errConfigUnknown(name []byte) resp.Value {
-	return resp.Err(fmt.Sprintf("ERR Unknown option or number of arguments for CONFIG SET - '%s'", reply.Shown(name, reply.MaxShown)))
-}
-
-func errConfigSet(name []byte, reason string) resp.Value {
-	return resp.Err(fmt.Sprintf("ERR CONFIG SET failed (possibly related to argument '%s') - %s", reply.Shown(name, reply.MaxShown), reason))
-}
-
 // About transactions.
 var (
 	errOOM          = resp.Err("OOM command not allowed when used memory > 'maxmemory'.")

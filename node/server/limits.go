@@ -1,31 +1,11 @@
 package server
 
 import (
-	"sync/atomic"
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
-	"github.com/trivetdb/trivet/node/server/internal/netio"
+	"github.com/trivetdb/trivet/node/server/internal/config"
 	"github.com/trivetdb/trivet/resp"
-)
-
-// limits are settings that sessions look at for each command, in the form they need. The
-// names in the comments are Redis's.
-type limits struct {
-	slowerThan atomic.Int64 // slowlog-log-slower-than: microseconds; 0 logs all, less logs none
-	slowMaxLen atomic.Int64 // slowlog-max-len: entries
-	latency    atomic.Int64 // latency-monitor-threshold: milliseconds; 0 keeps none
-	aclMaxLen  atomic.Int64 // acllog-max-len: entries
-	replies    atomic.Int64 // client-output-buffer-limit normal: bytes; 0 is no limit
-}
-
-// The defaults are Redis's, save for maxReplies: there Redis has no limit.
-const (
-	defaultSlowerThan = 10_000
-	defaultSlowMaxLen = 128
-	defaultACLMaxLen  = 128
-	maxUnsent         = 32 << 20                       // for subscribers and monitors
-	maxReplies        = fsm.MaxReply + netio.MaxUnread // for others: the largest reply behind those that may wait
 )
 
 // Configure applies the cluster's settings. The node calls it when an entry has changed
@@ -34,14 +14,11 @@ func (s *Server) Configure(settings *fsm.Settings) {
 	if old := s.settings.Swap(settings); old != nil && requestLimits(old) != requestLimits(settings) {
 		s.throttle.Reset()
 	}
-	normal, messages := settings.BufferLimits(maxReplies, maxUnsent)
-	s.limits.replies.Store(int64(min(normal, 1<<62)))
+	normal, messages := settings.BufferLimits(config.MaxReplies, config.MaxMessages)
+	s.maxReplies.Store(int64(min(normal, 1<<62)))
 	s.conns.MaxMessages.Store(int64(min(messages, 1<<62)))
-	s.limits.aclMaxLen.Store(min(settings.Int("acllog-max-len", defaultACLMaxLen), fsm.MaxDenied))
 	s.usage.SetLimit(settings.Int("maxmemory-clients", s.opts.ClientMemory))
-	s.limits.slowerThan.Store(settings.Int("slowlog-log-slower-than", defaultSlowerThan))
-	s.limits.slowMaxLen.Store(min(settings.Int("slowlog-max-len", defaultSlowMaxLen), fsm.MaxSlow))
-	s.limits.latency.Store(settings.Int("latency-monitor-threshold", 0))
+	s.latency.Configure(settings)
 }
 
 // requestLimits returns the settings that can let a throttled request succeed. Others change all the time, as that of an archive.

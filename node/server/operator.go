@@ -24,16 +24,14 @@ func (s *Server) newOperatorService() *operator.Service {
 	return &operator.Service{
 		Backend: s.opts.Backend, Feeder: s.opts.Feeder, Probe: s.opts.Probe, TLS: s.opts.TLS, Views: s.opts.Views,
 		Log: s.log, Counts: &s.counts, Removed: &s.removed, ReadOnly: &s.readOnly,
-		SentinelName: func() string { return s.parameter(fsm.SentinelName) },
+		SentinelName: func() string { return s.config.Value(fsm.SentinelName) },
 		Go:           s.conns.Go,
 	}
 }
 
-// operatorCode returns the commands of package operator, and their siblings that need the table or the other members.
+// operatorCode returns the commands of package operator.
 func operatorCode() code {
-	all := code{
-		"RAFT|HISTORY": everywhere(raftHistory, historyOfAll),
-	}
+	all := code{}
 	for name, run := range operator.Commands() {
 		all[name] = func(s *session, args [][]byte) resp.Value {
 			if s.admin == nil {

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/trivetdb/trivet/node/server/internal/config"
 	"github.com/trivetdb/trivet/node/server/internal/pubsub"
 )
 
@@ -108,7 +110,7 @@ func TestPubSubEnds(t *testing.T) {
 	eventually(t, "no subscription", func() bool { return f.hub.Subscribers(pubsub.Channel, "c") == 0 })
 	slow.value("SUBSCRIBE c")
 	text := strings.Repeat("x", 1<<20)
-	for range 2 * maxUnsent >> 20 {
+	for range 2 * config.MaxMessages >> 20 {
 		pub.send("*3\r\n$7\r\nPUBLISH\r\n$1\r\nc\r\n$" + strconv.Itoa(len(text)) + "\r\n" + text + "\r\n")
 		pub.next()
 	}

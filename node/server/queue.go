@@ -7,7 +7,6 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/node/internal/stats"
-	"github.com/trivetdb/trivet/node/memory"
 	"github.com/trivetdb/trivet/node/server/internal/reply"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -129,48 +128,4 @@ func queueInfoReply(flow stats.Flow, known bool, jobs resp.Value) resp.Value {
 		resp.Str("taken"), jobs.Elems[0], resp.Str("delayed"), jobs.Elems[1], resp.Str("dead"), jobs.Elems[2])
 	v.Kind = resp.Map
 	return v
-}
-
-// keepHistory takes a sample every ten seconds until the server ends.
-func (s *Server) keepHistory() {
-	ticker := time.NewTicker(stats.HistoryStep)
-	defer ticker.Stop()
-	for now := time.Now(); ; {
-		times := new(stats.Counts)
-		for _, r := range s.table.All {
-			if h := r.Stats.Times.Load(); h != nil {
-				times.Add(h)
-			}
-		}
-		s.history.Add(now, s.counts.Commands.Load(), times, int64(s.conns.Total()), memory.ReadHeap().Used)
-		select {
-		case now = <-ticker.C:
-		case <-s.ctx.Done():
-			return
-		}
-	}
-}
-
-func raftHistory(s *session, _ [][]byte) resp.Value {
-	text, err := json.Marshal([]stats.History{s.srv.history.History(s.srv.opts.Name)})
-	if err != nil {
-		return resp.Err("ERR " + err.Error())
-	}
-	return resp.Str(string(text))
-}
-
-// historyOfAll joins the members' lists.
-func historyOfAll(replies []resp.Value) resp.Value {
-	var all []json.RawMessage
-	for _, v := range replies {
-		var one []json.RawMessage
-		if json.Unmarshal([]byte(v.Str), &one) == nil {
-			all = append(all, one...)
-		}
-	}
-	text, err := json.Marshal(all)
-	if err != nil {
-		return resp.Err("ERR " + err.Error())
-	}
-	return resp.Str(string(text))
 }

@@ -4,6 +4,7 @@ import (
 	"io"
 
 	"github.com/trivetdb/trivet/node/internal/stats"
+	"github.com/trivetdb/trivet/node/server/internal/config"
 	"github.com/trivetdb/trivet/node/server/internal/counters"
 	"github.com/trivetdb/trivet/node/server/internal/netio"
 	"github.com/trivetdb/trivet/node/server/internal/reply"
@@ -110,11 +111,11 @@ func (m replyMode) omits(kind resp.Kind) bool {
 // exceedsOutputLimit reports whether a large reply is too much for client-output-buffer-limit. One that is
 // streamed is never in the buffer, but an operator's own limit applies to all of it, as in Redis.
 func (s *session) exceedsOutputLimit(size int, streamed bool) bool {
-	most := s.srv.limits.replies.Load()
+	most := s.srv.maxReplies.Load()
 	if !streamed && (s.feeds.any() || s.feeds.monitor) {
 		most = s.srv.conns.MaxMessages.Load()
 	}
-	return most > 0 && !(streamed && most == maxReplies) && int64(s.Out.Len()+size) > most
+	return most > 0 && !(streamed && most == config.MaxReplies) && int64(s.Out.Len()+size) > most
 }
 
 // say is reply for commands with several replies.

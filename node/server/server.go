@@ -21,9 +21,11 @@ import (
 	"github.com/trivetdb/trivet/node/server/internal/budget"
 	"github.com/trivetdb/trivet/node/server/internal/client"
 	"github.com/trivetdb/trivet/node/server/internal/command"
+	"github.com/trivetdb/trivet/node/server/internal/config"
 	"github.com/trivetdb/trivet/node/server/internal/counters"
 	"github.com/trivetdb/trivet/node/server/internal/delivery"
 	"github.com/trivetdb/trivet/node/server/internal/info"
+	"github.com/trivetdb/trivet/node/server/internal/latency"
 	"github.com/trivetdb/trivet/node/server/internal/operator"
 	"github.com/trivetdb/trivet/node/server/internal/pubsub"
 	"github.com/trivetdb/trivet/node/server/internal/throttle"
@@ -94,16 +96,17 @@ const (
 // A Server serves clients on any number of listeners. Its methods that the node calls while
 // it applies the log (Deliver, Changed, Configure, SetUsers and others) must not block.
 type Server struct {
-	opts     Options
-	settings atomic.Pointer[fsm.Settings] // of the cluster; never nil
-	limits   limits
-	table    *command.Table
-	funcs    []localFunc // see bind
-	users    userTable
-	log      *slog.Logger
-	ctx      context.Context // ends when the remaining connections are cut off
-	cancel   context.CancelFunc
-	chores   sync.Once // starts what runs beside the sessions
+	opts       Options
+	settings   atomic.Pointer[fsm.Settings] // of the cluster; never nil
+	config     *config.Parameters
+	maxReplies atomic.Int64 // client-output-buffer-limit normal: bytes; 0 is no limit
+	table      *command.Table
+	funcs      []localFunc // see bind
+	users      userTable
+	log        *slog.Logger
+	ctx        context.Context // ends when the remaining connections are cut off
+	cancel     context.CancelFunc
+	chores     sync.Once // starts what runs beside the sessions
 
 	conns       *client.Registry
 	reads       slots
@@ -133,13 +136,11 @@ type Server struct {
 	heldUploads reminder
 	counts      counters.Totals
 	info        *info.Reporter
-	history     stats.Recorder
 	flows       stats.Flows
 
 	awaitingSpace atomic.Int64 // writes
 
-	latency  stats.Latency
-	slowLog  stats.SlowLog
+	latency  *latency.Monitor
 	aclLog   stats.ACLLog
 	monitors monitors
 }
@@ -189,6 +190,11 @@ func New(opts Options) *Server {
 		return replies, err
 	}})
 	s.workers = newWorkerHosts(opts.Backend, s.settings.Load)
+	s.latency = latency.New(s.table, opts.OnSlow)
+	s.config = &config.Parameters{
+		Settings: &s.settings, Backend: opts.Backend, MaxClients: opts.MaxClients, ClientMemory: opts.ClientMemory, RedisAddr: opts.RedisAddr,
+		Unprotected: opts.Unprotected, Users: s.users.get,
+	}
 	s.admin = s.newOperatorService()
 	s.users.configured = hashes(opts.Passwords)
 	s.SetUsers(acl.NewUsers(), nil)
@@ -210,7 +216,7 @@ func New(opts Options) *Server {
 func (s *Server) Serve(l net.Listener, classic bool) error {
 	s.chores.Do(func() {
 		go s.info.SampleRates(s.ctx)
-		go s.keepHistory()
+		go s.info.KeepHistory(s.ctx)
 		go tick.Every(s.ctx.Done(), idleCheck, func() { s.conns.EndIdle(time.Duration(s.settings.Load().Int("timeout", 0)) * time.Second) })
 		go tick.Every(s.ctx.Done(), throttleSweep, s.throttle.Expire)
 		go tick.Every(s.ctx.Done(), idleCheck, (&stallWatch{srv: s}).check)

@@ -103,9 +103,9 @@ func TestLatency(t *testing.T) {
 		f.config("latency-monitor-threshold", 100)
 		w.value("LATENCY DOCTOR")
 		f.Delayed(EventSync, 99*time.Millisecond)
-		f.latency.Add(EventSync, stats.Delay{Second: 1000, Millis: 150})
-		f.latency.Add(EventSync, stats.Delay{Second: 1000, Millis: 120})
-		f.latency.Add(EventSync, stats.Delay{Second: 1002, Millis: 130})
+		f.latency.Events.Add(EventSync, stats.Delay{Second: 1000, Millis: 150})
+		f.latency.Events.Add(EventSync, stats.Delay{Second: 1000, Millis: 120})
+		f.latency.Events.Add(EventSync, stats.Delay{Second: 1002, Millis: 130})
 		w.ask("LATENCY LATEST", "*1\r\n*4\r\n$16\r\naof-fsync-always\r\n:1002\r\n:130\r\n:150\r\n")
 		w.ask("LATENCY HISTORY aof-fsync-always", "*2\r\n*2\r\n:1000\r\n:150\r\n*2\r\n:1002\r\n:130\r\n")
 		w.ask("DEBUG SLEEP 0.2", "+OK\r\n")
@@ -124,7 +124,7 @@ func TestLatency(t *testing.T) {
 		w.ask("LATENCY RESET", ":1\r\n")
 		w.ask("LATENCY GRAPH command", "-ERR No samples available for event 'command'\r\n")
 		for i := range int64(200) {
-			f.latency.Add(EventApply, stats.Delay{Second: i, Millis: i + 1})
+			f.latency.Events.Add(EventApply, stats.Delay{Second: i, Millis: i + 1})
 		}
 		if got := w.value("LATENCY HISTORY apply"); len(got.Elems) != 160 || got.Elems[0].Elems[0].Int != 40 {
 			t.Errorf("LATENCY HISTORY: %v", got)

@@ -72,6 +72,8 @@ var arrows = append(machineArrows, []arrow{
 	{[]string{front + "command"}, []string{front + "counters", front + "reply", front + "usage", "fsm", "fsm/acl", "fsm/cost", "fsm/spec", "resp"}},
 	{[]string{front + "client"}, []string{front + "budget", front + "command", front + "counters", front + "netio", front + "reply", "node/internal/backend", "node/internal/task",
 		"transport", "fsm", "fsm/num", "resp"}},
+	{[]string{front + "latency"}, []string{front + "client", front + "command", front + "reply", "node/internal/stats", "fsm", "fsm/num", "fsm/spec", "resp"}},
+	{[]string{front + "config"}, []string{front + "latency", front + "netio", front + "reply", "node/internal/backend", "fsm", "fsm/acl", "fsm/cost", "resp"}},
 	{[]string{front + "operator"}, []string{front + "counters", front + "reply", "node/internal/backend", "node/internal/pressure", "fsm", "fsm/acl", "fsm/cost", "fsm/num", "fsm/spec", "resp"}},
 	{[]string{front + "info"}, []string{front + "budget", front + "client", front + "counters", front + "reply", "node/internal/backend", "node/internal/pressure", "node/internal/task", "node/memory", "node/internal/tick",
 		"node/server/internal/pubsub", "node/internal/stats", "node/server/internal/tracking", "fsm", "fsm/acl", "resp"}},

@@ -42,6 +42,7 @@ type Sources struct {
 // A Reporter may be used by many goroutines.
 type Reporter struct {
 	Sources
+	history      stats.Recorder
 	rates        stats.Rates
 	startup      uint64                  // bytes of the heap at the start
 	peak         atomic.Uint64           // of the heap, as far as INFO has seen it

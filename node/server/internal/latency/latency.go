@@ -1,4 +1,4 @@
-package server
+package latency
 
 import (
 	"fmt"
@@ -12,16 +12,6 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-// LATENCY shows the delays of this node, which it keeps in memory.
-var latencyCode = code{
-	"LATENCY|DOCTOR":    latencyDoctor,
-	"LATENCY|GRAPH":     latencyGraph,
-	"LATENCY|HISTOGRAM": latencyHistogram,
-	"LATENCY|HISTORY":   latencyHistory,
-	"LATENCY|LATEST":    latencyLatest,
-	"LATENCY|RESET":     latencyReset,
-}
-
 // The events. The names are Redis's where Redis has the event.
 const (
 	eventCommand = "command"          // a command, from its being read to its reply
@@ -30,29 +20,9 @@ const (
 	EventApply   = "apply"            // applying a log entry
 )
 
-// Delayed tells LATENCY how long something took. Any goroutine may call it.
-func (s *Server) Delayed(event string, took time.Duration) {
-	least := s.limits.latency.Load()
-	if least > 0 && took.Milliseconds() >= least {
-		s.latency.Add(event, stats.Delay{Second: time.Now().Unix(), Millis: took.Milliseconds()})
-	}
-}
-
-// delayedCommand is Delayed for a command. EXEC does not count, the commands that it
-// carries out do.
-func (s *Server) delayedCommand(r *command.Row, took time.Duration) {
-	event := eventCommand
-	if r.Flags&spec.Fast != 0 {
-		event = eventFast
-	}
-	if r.Flags&spec.Unqueued == 0 {
-		s.Delayed(event, took)
-	}
-}
-
-func latencyLatest(s *session, _ [][]byte) resp.Value {
+func (m *Monitor) latencyLatest(_ [][]byte) resp.Value {
 	list := resp.List()
-	for _, e := range s.srv.latency.Events() {
+	for _, e := range m.Events.Events() {
 		last := e.Delays[len(e.Delays)-1]
 		list.Elems = append(list.Elems, resp.List(
 			resp.Str(e.Name), resp.Int(last.Second), resp.Int(last.Millis), resp.Int(e.Max)))
@@ -60,8 +30,8 @@ func latencyLatest(s *session, _ [][]byte) resp.Value {
 	return list
 }
 
-func latencyHistory(s *session, args [][]byte) resp.Value {
-	e, _ := s.srv.latency.Event(string(args[2]))
+func (m *Monitor) latencyHistory(args [][]byte) resp.Value {
+	e, _ := m.Events.Event(string(args[2]))
 	list := resp.List()
 	for _, d := range e.Delays {
 		list.Elems = append(list.Elems, resp.List(resp.Int(d.Second), resp.Int(d.Millis)))
@@ -69,17 +39,17 @@ func latencyHistory(s *session, args [][]byte) resp.Value {
 	return list
 }
 
-func latencyReset(s *session, args [][]byte) resp.Value {
+func (m *Monitor) latencyReset(args [][]byte) resp.Value {
 	var events []string
 	for _, arg := range args[2:] {
 		events = append(events, string(arg))
 	}
-	return resp.Int(s.srv.latency.Reset(events))
+	return resp.Int(m.Events.Reset(events))
 }
 
 // latencyHistogram leaves out what was never called, as Redis does. The name of a
 // container stands for its subcommands.
-func latencyHistogram(s *session, args [][]byte) resp.Value {
+func (m *Monitor) latencyHistogram(args [][]byte) resp.Value {
 	d := resp.Dict()
 	add := func(r *command.Row) {
 		h := r.Stats.Times.Load()
@@ -94,13 +64,13 @@ func latencyHistogram(s *session, args [][]byte) resp.Value {
 			resp.Str("calls"), resp.Int(int64(h.Total())), resp.Str("histogram_usec"), counts))
 	}
 	if len(args) == 2 {
-		for _, r := range s.srv.table.All {
+		for _, r := range m.table.All {
 			add(r)
 		}
 		return d
 	}
 	for _, name := range args[2:] {
-		r := s.srv.table.FindPath(name)
+		r := m.table.FindPath(name)
 		if r == nil {
 			continue
 		}
@@ -112,11 +82,11 @@ func latencyHistogram(s *session, args [][]byte) resp.Value {
 	return d
 }
 
-func latencyDoctor(s *session, _ [][]byte) resp.Value {
-	if s.srv.limits.latency.Load() == 0 {
+func (m *Monitor) latencyDoctor(_ [][]byte) resp.Value {
+	if m.threshold.Load() == 0 {
 		return resp.Text("Latency monitoring is off. Turn it on with `CONFIG SET latency-monitor-threshold <milliseconds>`.\n")
 	}
-	events := s.srv.latency.Events()
+	events := m.Events.Events()
 	if len(events) == 0 {
 		return resp.Text("Nothing on this node has reached latency-monitor-threshold.\n")
 	}
@@ -151,8 +121,8 @@ const (
 
 // latencyGraph draws a column for each delay, the newest at the right, and below it how
 // long ago it was.
-func latencyGraph(s *session, args [][]byte) resp.Value {
-	e, ok := s.srv.latency.Event(string(args[2]))
+func (m *Monitor) latencyGraph(args [][]byte) resp.Value {
+	e, ok := m.Events.Event(string(args[2]))
 	if !ok {
 		return resp.Err(fmt.Sprintf("ERR No samples available for event '%s'", reply.Shown(args[2], reply.MaxShown)))
 	}
