@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/agnivade/levenshtein"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
@@ -95,24 +96,33 @@ var synonyms = map[string][]string{
 	"n": {"db"}, "dir": {"data"}, "aclfile": {"users-file"},
 }
 
-// suggestFlag is suggest for flags. cobra only compares the names of commands.
+// maxTypos is the largest edit distance at which a name is suggested.
+const maxTypos = 2
+
+// suggestFlag is suggest for flags, by the rule that cobra has for commands.
 func suggestFlag(among *pflag.FlagSet, name, prefix string) string {
 	for _, synonym := range synonyms[name] {
 		if among.Lookup(synonym) != nil {
 			return "; did you mean " + prefix + synonym + "?"
 		}
 	}
-	known := &cobra.Command{}
+	var similar []string
+	name = strings.ToLower(name)
 	among.VisitAll(func(f *pflag.Flag) {
-		known.AddCommand(&cobra.Command{Use: f.Name, Hidden: f.Hidden, Run: func(*cobra.Command, []string) {}})
+		if !f.Hidden && (levenshtein.ComputeDistance(name, f.Name) <= maxTypos || strings.HasPrefix(f.Name, name)) {
+			similar = append(similar, f.Name)
+		}
 	})
-	return suggest(known, name, prefix)
+	return didYouMean(similar, prefix)
 }
 
 // suggest returns "; did you mean ...?" with the subcommands that resemble name, or "".
 func suggest(among *cobra.Command, name, prefix string) string {
-	among.SuggestionsMinimumDistance = 2
-	similar := among.SuggestionsFor(name)
+	among.SuggestionsMinimumDistance = maxTypos
+	return didYouMean(among.SuggestionsFor(name), prefix)
+}
+
+func didYouMean(similar []string, prefix string) string {
 	if len(similar) == 0 {
 		return ""
 	}

@@ -4,12 +4,13 @@ package textfile
 
 import (
 	"bytes"
-	"encoding/binary"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
-	"unicode/utf16"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 // Read returns a file's text as UTF-8, without a byte order mark and with LF line endings. It
@@ -24,49 +25,20 @@ func Read(name string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if order := utf16Order(text); order != nil {
-		if len(text)%2 != 0 {
-			return nil, fmt.Errorf("%s starts as UTF-16 but does not end as UTF-16; save it as UTF-8", name)
-		}
-		text = decodeUTF16(text, order)
+	// A decoder would replace the odd byte.
+	if len(text)%2 != 0 && (bytes.HasPrefix(text, []byte{0xff, 0xfe}) || bytes.HasPrefix(text, []byte{0xfe, 0xff})) {
+		return nil, fmt.Errorf("%s starts as UTF-16 but does not end as UTF-16; save it as UTF-8", name)
 	}
-	text = bytes.TrimPrefix(text, []byte(byteOrderMark))
+	text, _, err = transform.Bytes(unicode.BOMOverride(transform.Nop), text)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
 	// Joining files with cat leaves a mark at the start of each part.
 	text = bytes.ReplaceAll(text, []byte("\n"+byteOrderMark), []byte("\n"))
 	return bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n")), nil
 }
 
 const byteOrderMark = "\ufeff"
-
-// utf16Order returns the byte order of UTF-16 text, or nil for any other encoding. Without a byte
-// order mark, it recognizes UTF-16 only if every other byte is zero.
-func utf16Order(text []byte) binary.ByteOrder {
-	switch {
-	case bytes.HasPrefix(text, []byte{0xff, 0xfe}), zeroFrom(text, 1):
-		return binary.LittleEndian
-	case bytes.HasPrefix(text, []byte{0xfe, 0xff}), zeroFrom(text, 0):
-		return binary.BigEndian
-	}
-	return nil
-}
-
-// zeroFrom reports whether text has zeros at first, first+2 and so on, and nowhere else.
-func zeroFrom(text []byte, first int) bool {
-	for i, b := range text {
-		if (b == 0) != (i%2 == first) {
-			return false
-		}
-	}
-	return len(text) >= 2
-}
-
-func decodeUTF16(text []byte, order binary.ByteOrder) []byte {
-	units := make([]uint16, len(text)/2)
-	for i := range units {
-		units[i] = order.Uint16(text[2*i:])
-	}
-	return []byte(string(utf16.Decode(units)))
-}
 
 // ExpandHome replaces a leading ~/ with the user's home directory, which a shell does not do in
 // files, variables or --flag=~/x. A path that exists as written, under a directory named ~, is

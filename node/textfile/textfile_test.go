@@ -11,17 +11,16 @@ import (
 
 func TestRead(t *testing.T) {
 	for name, c := range map[string]struct{ saved, want string }{
-		"empty":                 {"", ""},
-		"one byte":              {"a", "a"},
-		"plain":                 {"a \nä\n", "a \nä\n"},
-		"CRLF":                  {"a\r\nb\r\n", "a\nb\n"},
-		"BOM":                   {"\ufeffa\r\n", "a\n"},
-		"joined files":          {"\ufeffa\r\n\ufeffb\r\n", "a\nb\n"},
-		"UTF-16LE":              {"\xff\xfea\x00\xac\x20\r\x00\n\x00", "a€\n"},
-		"UTF-16BE":              {"\xfe\xff\x00a\xd8\x3d\xde\x00", "a😀"},
-		"UTF-16LE without mark": {"a\x00\n\x00", "a\n"},
-		"UTF-16BE without mark": {"\x00a\x00\n", "a\n"},
-		"binary":                {"\xe4\x00\x00\r\xff", "\xe4\x00\x00\r\xff"},
+		"empty":                {"", ""},
+		"one byte":             {"a", "a"},
+		"plain":                {"a \nä\n", "a \nä\n"},
+		"CRLF":                 {"a\r\nb\r\n", "a\nb\n"},
+		"BOM":                  {"\ufeffa\r\n", "a\n"},
+		"joined files":         {"\ufeffa\r\n\ufeffb\r\n", "a\nb\n"},
+		"UTF-16LE":             {"\xff\xfea\x00\xac\x20\r\x00\n\x00", "a€\n"},
+		"UTF-16BE":             {"\xfe\xff\x00a\xd8\x3d\xde\x00", "a😀"},
+		"mark and other bytes": {"\ufeffa\xe9", "a\xe9"},
+		"binary":               {"\xe4\x00\x00\r\xff", "\xe4\x00\x00\r\xff"},
 	} {
 		if got, err := Read(save(t, c.saved)); err != nil || string(got) != c.want {
 			t.Errorf("%s: got %q, %v; want %q", name, got, err, c.want)
