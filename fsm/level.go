@@ -12,12 +12,9 @@ var (
 	FeatureFingerprints   = level.Fingerprints
 	FeatureBounds         = level.Bounds
 	FeatureLargeWrites    = level.LargeWrites
-	FeatureCompactAppends = level.CompactAppends
 	FeatureTrackedPops    = level.TrackedPops
 	FeatureLeases         = level.Leases
 	FeatureSimpledb       = level.Simpledb
-	FeatureRedis8Version  = level.Redis8Version
-	FeatureDerivedSecret  = level.DerivedSecret
 	FeatureColdSnapshots  = level.ColdSnapshots
 	FeatureWorkLimits     = level.WorkLimits
 	FeatureShortages      = level.Shortages
@@ -31,7 +28,6 @@ var (
 	FeatureClientShares   = level.ClientShares
 	FeatureWaitingPushes  = level.WaitingPushes
 	FeatureSentinelGroups = level.SentinelGroups
-	FeatureAwaitedMoves   = level.AwaitedMoves
 	FeatureIntroductions  = level.Introductions
 	FeatureTimeResets     = level.TimeResets
 )
@@ -44,6 +40,8 @@ const (
 	LevelBacklog = 4
 	LevelGuards  = 5
 
+	// RollingLevel is the lowest level at which this version runs beside an older one.
+	RollingLevel = 5
 	// NewestLevel is the highest level that this version knows.
 	NewestLevel = level.Newest
 )

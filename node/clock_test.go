@@ -281,42 +281,6 @@ func TestLogAhead(t *testing.T) {
 	})
 }
 
-// TestOlderVersions has a node lead, and be led, among such as say nothing of time.
-func TestOlderVersions(t *testing.T) {
-	t.Parallel()
-	simulate(t, func(t *testing.T) {
-		c := startCluster(t, 3, func(conf *Config) {
-			conf.Reads = Linearizable
-			if conf.Name != "a" {
-				conf.intercept = timeless
-			}
-		})
-		for _, m := range c.members[:2] {
-			c.lead(m)
-			for _, on := range c.members {
-				c.ends(on)
-			}
-		}
-		if _, known := c.members[0].clock.Skew(); known {
-			t.Error("a majority is taken to have said what time it is")
-		}
-	})
-}
-
-// timeless makes a node answer like a version that tells no other what time it is.
-func timeless(r *peer.Router) {
-	r.Handle(peer.CallTime, nil)
-	serve := r.Handler(peer.CallReadIndex)
-	r.Handle(peer.CallReadIndex, func(ctx context.Context, body []byte) ([]byte, error) {
-		reply, err := serve(ctx, body)
-		if err != nil {
-			return nil, err
-		}
-		_, size := binary.Uvarint(reply[1:]) // only the index is left
-		return reply[:1+size], nil
-	})
-}
-
 // TestNewLeaderClock has nodes lead whose clocks are an hour wrong and whose processes have just
 // started.
 func TestNewLeaderClock(t *testing.T) {

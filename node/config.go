@@ -17,7 +17,6 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/node/internal/host"
-	"github.com/trivetdb/trivet/node/internal/peer"
 	"github.com/trivetdb/trivet/node/memory"
 	"github.com/trivetdb/trivet/node/textfile"
 	"github.com/trivetdb/trivet/transport"
@@ -97,7 +96,6 @@ type Config struct {
 	unknownLevels uint64 // how many of the newest levels the node does not know, as an older version; set by tests only
 	onLoopback    bool   // treats the peer and gossip addresses as local; set by tests only
 
-	intercept func(*peer.Router) // may replace handlers before they are served; set by tests only
 }
 
 // A Certificate names files, all PEM: a certificate with those between it and its

@@ -155,7 +155,7 @@ func (c *Config) nodeFlags() []Flag {
 		),
 		group("Upgrades and repair",
 			newFlag(&c.MaxLevel, "max-level", "", "highest cluster level that this node reports supporting; set it before an upgrade so that you can roll back, because a level cannot be lowered once it is raised (default: the newest level that this version supports)", optional(checkLevel)),
-			newFlag(&c.RedisVersion, "redis-version", "", "Redis version that HELLO and INFO report, such as 7.2.4, for clients that need another number; commands behave the same; use the same value on all nodes (default: 8.8.0, or 7.2.4 while the cluster is below level 4)", optional(checkRedisVersion)),
+			newFlag(&c.RedisVersion, "redis-version", "", "Redis version that HELLO and INFO report, such as 7.2.4, for clients that need another number; commands behave the same; use the same value on all nodes (default: 8.8.0)", optional(checkRedisVersion)),
 			newChoice(&c.LogStore, "log-store", store.WAL, "storage for the Raft log: wal uses segment files, bolt a B+ tree; an existing log is converted at startup", store.WAL, store.Bolt),
 			newListFlag(&c.SkipEntries, "skip-entry", "index of a log entry to skip because it crashes every node that applies it; use it only when a node's error message tells you to, and on ALL nodes (default: none)"),
 			newFlag(&c.Recover, "recover", "", "NAME:TOKEN; after a majority of the voters is permanently lost, make node NAME the only voter and continue with its data; each token works once, and other nodes ignore the flag (default: none)", optional(checkRecover)),

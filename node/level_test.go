@@ -266,35 +266,17 @@ func TestNewCommandsInNewCluster(t *testing.T) {
 	})
 }
 
-// TestRedisVersionWithoutLeader asks nodes that have no state yet: clients remember the version that
-// they hear first.
-func TestRedisVersionWithoutLeader(t *testing.T) {
+// TestPeerWithoutIntroduction admits release f45931dc at the one level that no older release has, and
+// while the node is joining.
+func TestPeerWithoutIntroduction(t *testing.T) {
 	t.Parallel()
-	simulate(t, func(t *testing.T) {
-		c := newCluster(t, 3, nil)
-		m := c.members[0]
-		check := func(when, want string) {
-			t.Helper()
-			if got := m.client().InfoMap(t.Context(), "server").Item("Server", "redis_version"); got != want {
-				t.Errorf("%s: version %q, want %s", when, got, want)
+	for level, want := range map[uint64]string{0: "", 3: "too old for a rolling upgrade", 4: "too old for a rolling upgrade", 5: "", 6: "upgrade that node"} {
+		simulate(t, func(t *testing.T) {
+			m := startCluster(t, 1, func(conf *Config) { conf.MaxLevel = fmt.Sprint(level) }).members[0]
+			until(t, "the level is saved", func() bool { saved, _, _ := m.dir.Level(); return saved == level })
+			if err := m.links.recognize(nil); (err == nil) != (want == "") || !strings.Contains(fmt.Sprint(err), want) {
+				t.Errorf("at level %d: %v", level, err)
 			}
-		}
-		m.start()
-		check("before there is a cluster", "8.8.0")
-		c.members[1].conf.MaxLevel = "3"
-		c.members[1].start()
-		c.members[2].start()
-		c.settled()
-		until(t, "level 3", func() bool { return m.Level() == fsm.LevelAnswers })
-		check("at level 3", "7.2.4")
-		for _, each := range c.members {
-			each.kill()
-		}
-		m.start()
-		check("after a restart", "7.2.4")
-		m.kill()
-		m.conf.RedisVersion = "7.0.15"
-		m.start()
-		check("with the flag", "7.0.15")
-	})
+		})
+	}
 }

@@ -93,8 +93,14 @@ func (l *links) recognize(from *transport.Introduction) error {
 	if from != nil {
 		return l.book.Recognize(*from)
 	}
-	if level, _, _ := l.dir.Level(); fsm.FeatureIntroductions.On(level) {
+	// Releases without introductions cannot be told apart, but only the last of them reaches RollingLevel.
+	// A node that is joining has no level yet.
+	switch level, _, _ := l.dir.Level(); {
+	case fsm.FeatureIntroductions.On(level):
 		return fmt.Errorf("this cluster is at level %d, which the other node's version does not support; upgrade that node", level)
+	case level > 0 && level < fsm.RollingLevel:
+		return fmt.Errorf("this cluster is at level %d, which is too old for a rolling upgrade; "+
+			"stop all nodes and upgrade them together, or go back and upgrade to f45931dc first: see docs/upgrading.md", level)
 	}
 	return nil
 }

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"net"
 	"time"
@@ -68,8 +67,6 @@ func (n *Node) openLinks() (err error) {
 // openFront makes the server for clients.
 func (n *Node) openFront(l listeners) {
 	c := &n.cfg
-	saved, _, _ := n.dir.Level() // opening the directory has checked it
-	likelyLevel := func() uint64 { return cmp.Or(max(saved, n.Level()), min(c.maxLevel(), c.newestLevel())) }
 	n.catalog = queues.NewCatalog(func() queues.Do { return stateReader{n.replica, n.front, n.catalog, &n.stopping}.open() })
 	n.front = server.New(server.Options{
 		Backend: n, Passwords: c.files.passwords.accepted(), MaxClients: c.MaxClients,
@@ -82,7 +79,7 @@ func (n *Node) openFront(l listeners) {
 		Name: c.Name, FirstID: int64(n.dir.Identity().ID>>44) << 32, // JavaScript can represent it
 		Version: c.Version, RunID: server.NodeID(n.links.id), Log: c.Log, Registerer: n.metrics.registry,
 		RedisAddr: l.redis.Addr().String(), ClassicAddr: l.classic.Addr().String(), TLS: c.files.clients != nil,
-		RedisVersion: c.RedisVersion, LikelyLevel: likelyLevel, Queues: &n.queueHistory, Catalog: n.catalog, Feeder: n.external, Probe: n.external.probe, Views: n.views,
+		RedisVersion: c.RedisVersion, Queues: &n.queueHistory, Catalog: n.catalog, Feeder: n.external, Probe: n.external.probe, Views: n.views,
 		OnSlow: func(c stats.SlowCommand) { n.telemetry.Slow(c) }, // it is opened after the front
 	})
 	n.users = newUserSync(c, n.front, n.dir)
@@ -198,12 +195,9 @@ func (n *Node) start(l listeners) (err error) {
 
 	if n.keyring != nil {
 		n.keyring.Start(n.tasks, peerauth.Cluster{
-			Self: n.links.id, Members: n.group.Members, Level: n.replica.Level, Call: n.links.call, Router: n.links.router,
+			Self: n.links.id, Members: n.group.Members, Call: n.links.call, Router: n.links.router,
 			Gossip: n.gossip, Users: n.front.Users, Configured: func() []string { return configuredHashes(*n.passwords.configured.Load(), *n.users.valid.Load()) },
 		})
-	}
-	if n.cfg.intercept != nil {
-		n.cfg.intercept(n.links.router)
 	}
 	n.external.keys.start(n.tasks, n.links)
 	n.links.mux.Serve(n.links.router.Serve)

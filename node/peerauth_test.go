@@ -188,7 +188,7 @@ func TestPeerPortUnderRestrictedDefaultUser(t *testing.T) {
 
 		late.stop()
 		setPassword("second")
-		expect(`still accepts a revoked password" reason="these members are down, run an older version or have another password: c"`)
+		expect(`still accepts a revoked password" reason="these members are down or have another password: c"`)
 		late.start()
 		expect("no longer accepts the revoked password")
 		if stored, err := a.dir.PeerSecrets(); len(stored) != 1 || err != nil {
@@ -229,41 +229,6 @@ func TestPeerPortFollowsUsers(t *testing.T) {
 	})
 }
 
-// TestPeerPortWhileLevelIsHeld checks the state of an upgrade that can be rolled back: the port is
-// open and says so, and a new node can join. It closes once the level is raised.
-func TestPeerPortWhileLevelIsHeld(t *testing.T) {
-	t.Parallel()
-	for name, gossipKey := range map[string]string{"clear gossip": "", "gossip key": "MDEyMzQ1Njc4OWFiY2RlZg=="} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			simulate(t, func(t *testing.T) {
-				var log lockedBuffer
-				configure := func(conf *Config) {
-					withPassword("s3cret")(conf)
-					if conf.Log = slog.New(slog.NewTextHandler(&log, nil)); gossipKey != "" {
-						conf.GossipKeyFile = saveFile(t, gossipKey)
-					}
-				}
-				c := newCluster(t, 2, func(conf *Config) { configure(conf); conf.MaxLevel = "3" })
-				c.start()
-				fresh := c.admitsNode(configure)
-				c.awaitPorts(true)
-				if fresh.metric("trivet_peer_port_open") != "1" || !strings.Contains(log.String(), "see --max-level") {
-					t.Errorf("the metric or the log does not tell:\n%s", &log)
-				}
-				c.restartEach(func(conf *Config) { conf.MaxLevel = "" })
-				c.awaitPorts(false)
-				if fresh.metric("trivet_peer_port_open") != "0" {
-					t.Error("the metric says that the port is open")
-				}
-				// This node starts open, and finds a cluster that is not.
-				c.admitsNode(func(conf *Config) { configure(conf); conf.MaxLevel = "3" })
-				c.awaitPorts(false)
-			})
-		})
-	}
-}
-
 // TestPeerAuthModes moves a cluster with a password between all ways to protect its peer port.
 func TestPeerAuthModes(t *testing.T) {
 	t.Parallel()
@@ -278,8 +243,7 @@ func TestPeerAuthModes(t *testing.T) {
 	})
 }
 
-// TestSecretWithByteOrderMark mixes a file with a mark, one without, and a node that takes the mark
-// for a part of the secret, as release 09001d7 does.
+// TestSecretWithByteOrderMark mixes a file with a mark and one without.
 func TestSecretWithByteOrderMark(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
@@ -288,10 +252,6 @@ func TestSecretWithByteOrderMark(t *testing.T) {
 				conf.PeerSecret, conf.PeerSecretFile = "", saveFile(t, "\ufeff"+testSecret+" \r\n")
 			}
 		})
-		a, old := c.members[0], c.guest(transport.Options{}, "\ufeff"+testSecret)
-		if _, err := a.links.mux.Identify(t.Context(), old.Addr().String(), ""); err != nil || !a.admits(old) {
-			t.Errorf("the old node and the new one do not reach each other: %v", err)
-		}
 		if log := c.refusesNode(func(conf *Config) { conf.PeerSecret = foreignSecret }); !strings.Contains(log, "a different peer secret") {
 			t.Errorf("the log does not name the peer secret:\n%s", log)
 		}

@@ -1,16 +1,13 @@
 package node
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"slices"
 	"time"
 
-	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/internal/peerauth"
 	"github.com/trivetdb/trivet/node/internal/store"
 	"github.com/trivetdb/trivet/node/internal/task"
@@ -82,19 +79,7 @@ func readSecrets(c *Config) ([]transport.Secret, error) {
 	if c.PeerSecretFile != "" && slices.ContainsFunc(secrets, func(s transport.Secret) bool { return textfile.IsVariable(string(s)) }) {
 		return nil, errVariable(name, "TRIVET_PEER_SECRET")
 	}
-	return append(secrets, markedSecrets(c, secrets)...), nil
-}
-
-// markedSecrets returns the first secret of a file with the byte order mark in front of it, if the
-// file has one. Release 09001d7 takes the mark for a part of the secret, and its nodes must stay
-// connected during an upgrade.
-func markedSecrets(c *Config, secrets []transport.Secret) []transport.Secret {
-	const mark = "\ufeff"
-	raw, err := os.ReadFile(c.PeerSecretFile)
-	if err != nil || !bytes.HasPrefix(raw, []byte(mark+secrets[0])) {
-		return nil
-	}
-	return []transport.Secret{mark + secrets[0]}
+	return secrets, nil
 }
 
 // openPeerAuth returns the secrets of the peer port, or nil. If they come from passwords, it also
@@ -121,7 +106,7 @@ func openPeerAuth(c *Config, dir *store.Dir) (*transport.Secrets, *peerauth.Keyr
 	}
 	keyring := peerauth.Open(peerauth.Config{
 		Store: dir, Log: c.Log, Hashes: configuredHashes(f.passwords, f.users),
-		Member: dir.Identity().Cluster != "", HeldBack: !fsm.FeatureDerivedSecret.On(min(c.maxLevel(), c.newestLevel())),
+		Member: dir.Identity().Cluster != "",
 	})
 	return keyring.Secrets(), keyring
 }

@@ -47,8 +47,8 @@ func (m *Mux) dial(ctx context.Context, kind byte, addr, node string) (net.Conn,
 }
 
 // connect says hello. It tries one secret after another, each on a new connection. If proofs are
-// optional, it tries last without one, since a peer in mixed mode rejects a derived secret. A version
-// that knows no proofs hangs up on the offer too.
+// optional, it tries last without one, since a peer in mixed mode rejects a derived secret. Release
+// f45931dc asks a dialer without a secret for a proof, and may yet admit one that makes no offer.
 func (m *Mux) connect(ctx context.Context, h hello) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, m.opts.DialTimeout)
 	defer cancel()
@@ -66,8 +66,8 @@ func (m *Mux) connect(ctx context.Context, h hello) (net.Conn, error) {
 		h.key = nil
 		conn, err = m.dialOnce(ctx, h)
 	}
-	if h.optional && errors.Is(err, errHungUp) || errors.Is(err, errNeedsProof) {
-		h.key, h.bare = nil, true
+	if errors.Is(err, errNeedsProof) {
+		h.bare = true
 		conn, err = m.dialOnce(ctx, h)
 	}
 	if unproved := (*ProofError)(nil); errors.As(err, &unproved) {
@@ -152,6 +152,10 @@ func (m *Mux) greet(conn net.Conn, h hello) (net.Conn, error) {
 		if h.fails(err) {
 			return nil, err
 		}
+	}
+	if err := m.opts.Recognize(nil); err != nil {
+		m.complain("cannot connect to a peer", h.addr, err)
+		return nil, err
 	}
 	if _, err := conn.Write(h.appendTo(nil)); err != nil {
 		return nil, err

@@ -25,7 +25,7 @@ type Options struct {
 	// Introduce describes this node to its peers. Default: the zero value.
 	Introduce func() Introduction
 	// Recognize decides like Admit, and after it, by what the peer says about itself. That is nil
-	// for a version without introductions. Default: all may connect.
+	// for a version without introductions, which it also decides whether to dial. Default: all may connect.
 	Recognize func(from *Introduction) error
 	// Reached is told who has answered a dial, even if that peer then refuses it. Default: nobody is.
 	Reached func(Introduction)

@@ -56,9 +56,9 @@ type ProofError struct{ Reason string }
 func (e *ProofError) Error() string { return e.Reason }
 
 var (
-	errHungUp      = &ProofError{"the peer closed the connection during authentication; it may have stopped, or its version may predate peer secrets: see --peer-auth for an upgrade"}
+	errHungUp      = &ProofError{"the peer closed the connection during authentication; it may have stopped, or be too old for a rolling upgrade: see docs/upgrading.md"}
 	errNoSecret    = &ProofError{"the peer has no secret to authenticate with: give all nodes the same --peer-secret-file or, without one, the same password"}
-	errNoProof     = &ProofError{"the peer did not authenticate; it may have no secret, or its version may predate peer secrets: see --peer-secret-file, and --peer-auth for an upgrade"}
+	errNoProof     = &ProofError{"the peer did not authenticate; it may have no secret, or be too old for a rolling upgrade: see --peer-secret-file and docs/upgrading.md"}
 	errWrongProof  = &ProofError{"the peer's proof is wrong: it knows none of this node's peer secrets; give all nodes the same secret"}
 	errNotTaken    = &ProofError{"the peer rejected our proof of the peer secret; give all nodes the same secret"}
 	errFalseAnswer = &ProofError{"the peer accepted our proof but sent a wrong one: it does not know the cluster's peer secret"}

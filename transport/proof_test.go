@@ -314,40 +314,6 @@ func TestSecretChanged(t *testing.T) {
 	}
 }
 
-// before runs a peer of the version before proofs, which hangs up on a first byte
-// that it does not know.
-func before(t *testing.T) (addr string) {
-	old := listen(t, TCP{}, "127.0.0.1:0", Options{})
-	old.Serve(echo)
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { ln.Close() })
-	go func() {
-		for {
-			in, err := ln.Accept()
-			if err != nil {
-				return
-			}
-			var kind [1]byte
-			if io.ReadFull(in, kind[:]); kind[0] == kindProof {
-				in.Close()
-				continue
-			}
-			out, err := net.Dial("tcp", old.Addr().String())
-			if err != nil {
-				in.Close()
-				continue
-			}
-			out.Write(kind[:])
-			go func() { io.Copy(out, in); out.Close() }()
-			go func() { io.Copy(in, out); in.Close() }()
-		}
-	}()
-	return ln.Addr().String()
-}
-
 // TestUnproved has nodes with and without secrets talk while an upgrade lasts, and
 // not after it. A wrong secret is refused all the same.
 func TestUnproved(t *testing.T) {
@@ -364,7 +330,6 @@ func TestUnproved(t *testing.T) {
 	done := node(Options{Secrets: knowing(ourSecret)})
 	none := node(Options{})
 	wrong := node(Options{Secrets: knowing(otherSecret), Unproved: true})
-	old := before(t)
 	at := func(m *Mux) string { return m.Addr().String() }
 	for _, c := range []struct {
 		name string
@@ -372,14 +337,12 @@ func TestUnproved(t *testing.T) {
 		to   string
 		fine bool
 	}{
-		{"both to the version before", both, old, true},
 		{"both to none", both, at(none), true},
 		{"both to done", both, at(done), true},
 		{"done to both", done, at(both), true},
 		{"none to both", none, at(both), true},
 		{"none to done", none, at(done), false},
 		{"done to none", done, at(none), false},
-		{"done to the version before", done, old, false},
 		{"wrong to both", wrong, at(both), false},
 		{"both to wrong", both, at(wrong), false},
 	} {

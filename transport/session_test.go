@@ -115,6 +115,31 @@ func TestDialerWithoutOffer(t *testing.T) {
 	}
 }
 
+// A dialer asks Recognize before it goes on with a version that knows no offers.
+func TestAcceptorWithoutOffer(t *testing.T) {
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer ln.Close()
+	go func() {
+		for {
+			conn, err := ln.Accept()
+			if err != nil {
+				return
+			}
+			defer conn.Close()
+			conn.Write([]byte{helloNoSecret, helloAdmitted})
+		}
+	}()
+	for _, verdict := range []error{nil, errors.New("too old")} {
+		c := listen(t, TCP{}, "127.0.0.1:0", Options{Unproved: true, Recognize: func(*Introduction) error { return verdict }})
+		if _, err := c.Identify(guarded(t), ln.Addr().String(), ""); !errors.Is(err, verdict) {
+			t.Errorf("got %v, want %v", err, verdict)
+		}
+	}
+}
+
 // Both ends learn who the other is, even if the dialer is refused. Identify tells nothing of the dialer.
 func TestIntroductions(t *testing.T) {
 	onFields(t, func(t *testing.T, server, client Network, addr, local string) {

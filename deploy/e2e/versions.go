@@ -10,7 +10,7 @@ import (
 )
 
 // firstVersion is the version before, for as long as there is no tag.
-const firstVersion = "ebad5f3"
+const firstVersion = "f45931dc"
 
 // versionBefore returns the commit to upgrade from: the last tag's before this one.
 func (s *suite) versionBefore(ctx context.Context) string {
@@ -66,7 +66,7 @@ func versions(ctx context.Context, s *suite) (string, error) {
 		return "", err
 	}
 	_, tag, _ := cutLast(s.image, ":")
-	held := fmt.Sprintf("image.tag=%s,peerSecret.auth=mixed,server.maxLevel=%d", tag, before)
+	held := fmt.Sprintf("image.tag=%s,server.maxLevel=%d", tag, before)
 	steps := []struct {
 		about string
 		args  []string
@@ -74,8 +74,8 @@ func versions(ctx context.Context, s *suite) (string, error) {
 		{"upgrade", []string{"upgrade", r.name, r.chart, "--reset-then-reuse-values", "--set", held}},
 		{"roll back", []string{"rollback", r.name}},
 		{"upgrade again", []string{"upgrade", r.name, r.chart, "--reset-then-reuse-values", "--set", held}},
-		{"ask for the peer secret, and let the level go",
-			[]string{"upgrade", r.name, r.chart, "--reset-then-reuse-values", "--set", "peerSecret.auth=required,server.maxLevel="}},
+		{"let the level go",
+			[]string{"upgrade", r.name, r.chart, "--reset-then-reuse-values", "--set", "server.maxLevel="}},
 	}
 	for _, step := range steps {
 		if level, err := r.level(ctx); err != nil || level != before {

@@ -59,7 +59,7 @@ server:
   electionTimeout: ""
   # -- Holds the cluster at this level, so that an upgrade can be rolled back. See docs/upgrading.md
   maxLevel: ""
-  # -- The Redis version that HELLO and INFO report, such as 7.2.4, for clients that need another number. If empty, 8.8.0 from level 4 on
+  # -- The Redis version that HELLO and INFO report, such as 7.2.4, for clients that need another number. If empty, 8.8.0
   redisVersion: ""
   # -- Keys to report in trivet_queue_length: `[celery, "rq:queue:default", "2/mail"]`, where `2/` selects a database
   queueMetrics: []

@@ -83,9 +83,6 @@ type Options struct {
 	AwaitMoved func(context.Context)
 	// OnSlow gets what SLOWLOG gets. It must not block.
 	OnSlow func(stats.SlowCommand)
-	// LikelyLevel returns the cluster's level, or a guess while the node has no state yet. Clients
-	// remember the version that it leads to. Default: Backend.Level.
-	LikelyLevel func() uint64
 }
 
 const (
@@ -163,9 +160,6 @@ func New(opts Options) *Server {
 		opts.Hold = func() fsm.Hold { return fsm.Hold{} }
 	}
 	crowd := &crowd{gauge: opts.Views.Gauge}
-	if opts.LikelyLevel == nil {
-		opts.LikelyLevel = func() uint64 { return opts.Backend.Level() }
-	}
 	if opts.Log == nil {
 		opts.Log = slog.New(slog.DiscardHandler)
 	}

@@ -167,11 +167,10 @@ func TestDivergedWithoutMajority(t *testing.T) {
 	}
 }
 
-// TestDivergedBeforeUpgrade changes one byte in a node's snapshot while each release runs. After
-// a rolling upgrade that holds the level back, that node is replaced. If the release has the audit,
-// only that node is upgraded: the two versions must compare their data.
+// TestDivergedBeforeUpgrade changes one byte in a node's snapshot while each release runs. Then
+// only that node is upgraded. The two versions must compare their data, and replace it.
 func TestDivergedBeforeUpgrade(t *testing.T) {
-	older.Each(t, func(t *testing.T, before older.Release) {
+	older.EachRolling(t, func(t *testing.T, before older.Release) {
 		u := newUpgrade(t, before)
 		c, victim := u.c, u.c.Nodes[1]
 		mustDo(t, c.Leader(), "SET", "key", intact)
@@ -183,22 +182,8 @@ func TestDivergedBeforeUpgrade(t *testing.T) {
 		for _, dir := range snapshots {
 			flipInSnapshot(t, dir)
 		}
-		if u.level >= fsm.LevelBacklog {
-			u.new(victim, "")
-			victim.Start()
-		} else {
-			victim.Start()
-			c.Settled()
-			if got := mustDo(t, victim, "GET", "key"); got != flipped {
-				t.Fatalf("the doctored node has %q", got)
-			}
-			for _, n := range c.Nodes {
-				c.Settled()
-				n.Stop()
-				u.new(n, fmt.Sprint(u.level))
-				n.Start()
-			}
-		}
+		u.new(victim, "")
+		victim.Start()
 		awaitAgreement(c, victim)
 		c.SameState()
 		if got := mustDo(t, victim, "GET", "key"); got != intact {

@@ -5,7 +5,6 @@ package faults
 import (
 	"context"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -15,17 +14,11 @@ import (
 	"github.com/trivetdb/trivet/test/older"
 )
 
-// unaudited are the releases from before the audit.
-var unaudited = []string{"ebad5f3", "09001d7"}
-
 // TestVersionsPassAudit runs one node of this version beside two of each release, under every
 // kind of load and with a leader of either version. Their checksums of replies and charged steps
 // must be equal, and so must their states. -for makes it last longer.
 func TestVersionsPassAudit(t *testing.T) {
-	older.Each(t, func(t *testing.T, before older.Release) {
-		if slices.Contains(unaudited, before.Name) {
-			t.Skip("this release has no audit")
-		}
+	older.EachRolling(t, func(t *testing.T, before older.Release) {
 		u := newUpgrade(t, before)
 		old, current := u.c.Nodes[0], u.c.Nodes[1]
 		u.restart(current, func() {

@@ -21,20 +21,15 @@ import (
 const noPassword = "a password, and this one has no" // "not" in older versions, "none" now
 
 // TestVersionsWithPassword upgrades a cluster on loopback that has a password and no peer secret,
-// with unchanged command lines. Its peer ports close once the last node is upgraded, or stay closed if
-// the release derives a secret too.
+// with unchanged command lines. Its peer ports stay closed.
 func TestVersionsWithPassword(t *testing.T) {
-	older.Each(t, func(t *testing.T, before older.Release) {
+	older.EachRolling(t, func(t *testing.T, before older.Release) {
 		old := before.Build(t, "cmd/trivet")
 		l := &localCluster{t: t, c: cluster.New(t, "--bootstrap-expect", "3", "--on-follower", "forward"), passwords: map[*cluster.Node]string{}}
 		a, b, c := l.add(old, "first"), l.add(old, "first"), l.add(old, "first")
 		l.whole()
 		closed := func(context.Context) bool { return !l.admits(a) && !l.admits(b) && !l.admits(c) }
-		open, refusal := "1", "remote state is encrypted"
-		if strings.Contains(l.get(a, "/metrics"), "trivet_peer_port_open") {
-			open, refusal = "0", noPassword
-			l.c.Until("the release closes its peer ports", cluster.Patience, closed)
-		}
+		l.c.Until("the release closes its peer ports", cluster.Patience, closed)
 
 		// The first node goes up and back. The second loses its disk, and joins the old ones.
 		l.restart(a, func() { a.Program = "" })
@@ -45,8 +40,8 @@ func TestVersionsWithPassword(t *testing.T) {
 			}
 		})
 		l.restart(a, func() { a.Program = "" })
-		if admits := l.admits(a); admits != (open == "1") || !strings.Contains(l.get(a, "/metrics"), "\ntrivet_peer_port_open "+open+"\n") {
-			t.Errorf("while a member is old, the peer port admits strangers: %v; it and the metric should say %s", admits, open)
+		if l.admits(a) || !strings.Contains(l.get(a, "/metrics"), "\ntrivet_peer_port_open 0\n") {
+			t.Error("while a member is old, the peer port admits strangers, or the metric says so")
 		}
 		l.restart(c, func() { c.Program = "" })
 		l.c.Until("the peer ports close", cluster.Patience, closed)
@@ -57,11 +52,11 @@ func TestVersionsWithPassword(t *testing.T) {
 				t.Errorf("%s is open during a change of the password", n.Name)
 			}
 		}
-		for program, want := range map[string]string{old: refusal, "": noPassword} {
+		for _, program := range []string{old, ""} {
 			stranger := l.add(program, "")
 			l.c.Until("a node without the password is refused", cluster.Patience, func(context.Context) bool {
 				log, _ := os.ReadFile(stranger.Log)
-				return strings.Contains(string(log), want)
+				return strings.Contains(string(log), noPassword)
 			})
 			stranger.Kill()
 		}

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"os/exec"
 	"regexp"
 	"slices"
 	"strconv"
@@ -23,12 +22,12 @@ import (
 	"github.com/trivetdb/trivet/test/older"
 )
 
-// TestVersions rolls three nodes between each release and this version, as
+// TestVersions rolls three nodes between each release from f45931dc on and this version, as
 // docs/upgrading.md describes, while every command is sent to every
 // node: up and down while the level is held back, for as long as -for says, then up for
 // good. No node stops by itself, and clients lose nothing and see nothing done twice.
 // With -short the last step is left out where there is no level to raise.
-func TestVersions(t *testing.T) { older.Each(t, rollVersions) }
+func TestVersions(t *testing.T) { older.EachRolling(t, rollVersions) }
 
 func rollVersions(t *testing.T, before older.Release) {
 	u := newUpgrade(t, before)
@@ -68,13 +67,6 @@ func (u *upgrade) upForGood(hold func(*cluster.Node)) {
 	if u.level < fsm.NewestLevel {
 		u.under("the old version is refused", u.refused)
 	}
-	if !u.secrets {
-		u.under("secrets are required", func() {
-			for _, n := range u.c.Nodes {
-				u.restart(n, func() { n.Drop("--peer-auth") })
-			}
-		})
-	}
 }
 
 // An upgrade is a cluster whose nodes change their versions under load.
@@ -84,7 +76,6 @@ type upgrade struct {
 	all     *everything
 	seed    uint64
 	program string                // of the old version
-	secrets bool                  // whether that knows peer secrets
 	level   uint64                // its newest one
 	excused map[*cluster.Node]int // how much of their logs healthy leaves out
 }
@@ -94,11 +85,6 @@ func newUpgrade(t *testing.T, before older.Release) *upgrade {
 	u := &upgrade{t: t, program: before.Build(t, "cmd/trivet"), excused: map[*cluster.Node]int{}}
 	u.seed = cmp.Or(*seedFlag, uint64(time.Now().Unix()))
 	u.all = newEverything(u.seed, voters)
-	help, err := exec.Command(u.program, "serve", "--help").CombinedOutput()
-	if err != nil {
-		t.Fatalf("%s serve --help: %v\n%s", before.Name, err, help)
-	}
-	u.secrets = strings.Contains(string(help), "--peer-auth")
 	u.c = cluster.New(t, "--bootstrap-expect", fmt.Sprint(voters), "--on-follower", "forward")
 	for range voters {
 		n := u.c.Add()
@@ -119,10 +105,6 @@ func newUpgrade(t *testing.T, before older.Release) *upgrade {
 func (u *upgrade) old(n *cluster.Node) {
 	n.Program = u.program
 	n.Drop("--max-level")
-	if !u.secrets {
-		n.Drop("--peer-secret")
-		n.Drop("--peer-auth")
-	}
 }
 
 // new makes a node one of this version, which lets the level rise up to one, or "" for any.
@@ -132,21 +114,13 @@ func (u *upgrade) new(n *cluster.Node, level string) {
 	if level != "" {
 		n.Arg("--max-level", level)
 	}
-	if !u.secrets {
-		n.Arg("--peer-secret", cluster.Secret)
-		n.Arg("--peer-auth", "mixed")
-	}
 }
-
-// levelOf has the levels that kinds of work need.
-var levelOf = map[string]uint64{"returned": fsm.LevelAnswers, "resent": fsm.LevelAnswers, "leased": fsm.LevelAnswers}
 
 // under does something under load, and checks what clients saw, and that the nodes'
 // states are equal.
 func (u *upgrade) under(what string, do func()) {
 	u.t.Helper()
-	kinds := slices.DeleteFunc(clients.Kinds(), func(kind string) bool { return levelOf[kind] > u.level })
-	config := clients.Config{Seed: u.seed, Log: u.t.Logf, Only: kinds}
+	config := clients.Config{Seed: u.seed, Log: u.t.Logf}
 	for _, n := range u.c.Nodes {
 		config.Addresses = append(config.Addresses, n.Redis)
 	}
@@ -155,9 +129,8 @@ func (u *upgrade) under(what string, do func()) {
 	if err != nil {
 		u.t.Fatal(err)
 	}
-	if slices.Contains(kinds, "resent") { // whose check needs its stream, however soon do returns
-		u.c.Until("the load has begun", wholeTime, func(context.Context) bool { return u.resentStreams() > earlier })
-	}
+	// The check of the work resent needs its stream, however soon do returns.
+	u.c.Until("the load has begun", wholeTime, func(context.Context) bool { return u.resentStreams() > earlier })
 	stop := u.all.start(u.c.Nodes)
 	began := time.Now()
 	do()

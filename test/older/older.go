@@ -29,9 +29,32 @@ type Release struct {
 // release, and fails where the history is not there.
 func Each(t *testing.T, test func(*testing.T, Release)) {
 	t.Helper()
+	each(t, func(int) bool { return true }, test)
+}
+
+// firstRolling is the place of the oldest release from which a cluster can be upgraded node by node.
+var firstRolling = slices.Index(untagged, "f45931dc")
+
+// EachRolling is Each for the releases that can be in one cluster with this version.
+func EachRolling(t *testing.T, test func(*testing.T, Release)) {
+	t.Helper()
+	each(t, func(i int) bool { return i >= firstRolling }, test)
+}
+
+// EachStopped is Each for the other releases, whose clusters are upgraded with all nodes stopped.
+func EachStopped(t *testing.T, test func(*testing.T, Release)) {
+	t.Helper()
+	each(t, func(i int) bool { return i < firstRolling }, test)
+}
+
+func each(t *testing.T, wanted func(place int) bool, test func(*testing.T, Release)) {
+	t.Helper()
 	root, names, err := history()
 	must(t, err)
-	for _, name := range names {
+	for i, name := range names {
+		if !wanted(i) {
+			continue
+		}
 		t.Run(name, func(t *testing.T) {
 			r := Release{name, workDir(t, name), root}
 			must(t, r.unpack())

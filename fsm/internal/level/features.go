@@ -5,9 +5,8 @@ var (
 	Bounds   = since(1, writes, "Commands and scripts have limits of work, memory and reply size, and a transaction that exceeds one is rolled back.")
 	CodeSize = since(1, all, "Cached scripts and function libraries count towards `maxmemory`.")
 
-	LargeWrites = since(2, nodes, "Large writes and their replies go between nodes in parts.")
+	LargeWrites = since(2, nodes, "Large writes go into the log in parts.")
 
-	CompactAppends    = since(3, nodes, "The leader sends log entries in a compact encoding.")
 	TrackedPops       = since(3, nodes, "Popped elements return to their key if the reply does not reach the client.")
 	Leases            = since(3, writes, "The QUEUE commands exist.")
 	Simpledb          = since(3, writes, "Classic ports speak simpledb's dialect.")
@@ -27,8 +26,6 @@ var (
 	ScriptPermissions = since(3, writes, "A script's calls are checked against the ACL as in Redis 7.2.")
 	ScriptInspection  = since(3, writes, "SCRIPT SHOW exists, and INFO counts the memory of scripts.")
 
-	Redis8Version      = since(4, nodes, "HELLO and INFO report Redis 8.8.")
-	DerivedSecret      = since(4, nodes, "Without a peer secret, members derive one from the password.")
 	ColdSnapshots      = since(4, nodes, "Snapshots refer to cold data instead of copying it.")
 	WorkLimits         = since(4, all, "A request's limits grow with the data that it handles, up to `work-limit` and `work-memory`.")
 	LongLargeWrites    = since(4, all, "A large write may grow with the nodes' memory, and does not time out during a long command.")
@@ -92,7 +89,6 @@ var (
 	VolatileTTL    = since(5, nodes, "`maxmemory-policy` may be `volatile-ttl`.")
 	QueueLimits    = since(5, nodes, "Queues can have limits.")
 	Archives       = since(5, writes, "The replication stream marks each second, and flushes and purges, for archives.")
-	AwaitedMoves   = since(5, nodes, "After a push, a client's next command waits for blocked clients that move the elements to other lists.")
 	ShortBatches   = since(5, writes, "XREADGROUP, XCLAIM, XAUTOCLAIM and QUEUE TAKE return fewer jobs instead of exceeding a limit.")
 
 	NewCommands   = since(6, nodes, "Commands that are new since level 5 exist.")

@@ -10,7 +10,6 @@ import (
 	"github.com/trivetdb/trivet/node/internal/codec"
 	"github.com/trivetdb/trivet/node/internal/peer"
 	"github.com/trivetdb/trivet/node/internal/task"
-	"github.com/trivetdb/trivet/transport"
 )
 
 const (
@@ -28,7 +27,6 @@ type Group interface {
 	Term() uint64
 	Leads() bool
 	Members() []peer.Member
-	AskTerm(context.Context, peer.Member) (uint64, error)
 }
 
 // SyncConfig is what a Sync needs.
@@ -96,7 +94,7 @@ func (s *Sync) Tell(ctx context.Context, m peer.Member, readTime int64) (term ui
 	return a.term, err
 }
 
-// An answer is a voter's term and time. Older versions tell only the term.
+// An answer is a voter's term and time.
 type answer struct {
 	term   uint64
 	wall   int64 // its machine's clock, in Unix nanoseconds
@@ -133,11 +131,6 @@ func (s *Sync) ask(ctx context.Context, m peer.Member, readTime int64) (answer, 
 		return s.answer(readTime), nil
 	}
 	reply, err := s.cfg.Call(ctx, m.Addr, append(binary.AppendVarint([]byte{peer.CallTime}, readTime), m.ID...))
-	if remote := (*transport.RemoteError)(nil); errors.As(err, &remote) {
-		// It is an older version, or another node in the voter's place, which will refuse this too.
-		term, err := s.cfg.Group.AskTerm(ctx, m)
-		return answer{term: term}, err
-	}
 	if err != nil {
 		return answer{}, err
 	}
@@ -205,7 +198,7 @@ func (s *Sync) poll(ctx context.Context, term uint64) tally {
 		}
 		// Before the first majority a slow answer is better than none: this machine's clock may be
 		// off by far more.
-		if r.wall != 0 && (r.took <= MaxRoundTrip || !known) {
+		if r.took <= MaxRoundTrip || !known {
 			t.offsets[r.from] = r.offset
 		}
 		t.latest = max(t.latest, r.latest)

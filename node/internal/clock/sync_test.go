@@ -31,10 +31,6 @@ func (v *voter) Members() []peer.Member {
 	return []peer.Member{{ID: "a", Addr: "a", Voter: true}, {ID: "b", Addr: "b", Voter: true}, {ID: "c", Addr: "c", Voter: true}, {ID: "d", Addr: "d"}}
 }
 
-func (v *voter) AskTerm(context.Context, peer.Member) (uint64, error) {
-	return 0, errors.New("not expected")
-}
-
 // newVoters returns three voters in term 1, whose messages take a delay each way.
 func newVoters(delay time.Duration) (a, b, c *voter) {
 	all := map[string]*voter{}

@@ -32,7 +32,6 @@ func entry(text string) []byte {
 
 // A journal is a StateMachine that keeps its entries.
 type journal struct {
-	level  uint64
 	gate   atomic.Pointer[chan struct{}] // Apply waits for it
 	frozen atomic.Pointer[func()]        // Snapshot calls it
 	broken atomic.Bool                   // Restore fails
@@ -58,7 +57,6 @@ func (j *journal) Apply(_ uint64, data []byte) any {
 func (j *journal) SetMembers(uint64, []peer.Member) {}
 func (j *journal) MakeRoom(uint64, func() error)    {}
 func (j *journal) Fail(error)                       {}
-func (j *journal) Level() uint64                    { return j.level }
 
 func (j *journal) Snapshot() (Snapshot, error) {
 	if frozen := j.frozen.Load(); frozen != nil {
@@ -96,7 +94,6 @@ type cluster struct {
 	t         *testing.T
 	world     *virtual.World
 	heartbeat time.Duration
-	level     uint64
 	nodes     []*node
 }
 
@@ -118,7 +115,7 @@ type node struct {
 func run(t *testing.T, voters int, f func(*testing.T, *cluster), options ...func(*cluster)) {
 	t.Parallel()
 	virtual.Test(t, random.New(t), func(t *testing.T, w *virtual.World) {
-		c := &cluster{t: t, world: w, heartbeat: heartbeat, level: fsm.NewestLevel}
+		c := &cluster{t: t, world: w, heartbeat: heartbeat}
 		for _, option := range options {
 			option(c)
 		}
@@ -155,7 +152,7 @@ func (c *cluster) add() *node {
 func (n *node) start() {
 	bed := testbed.Start(n.c.t, n.machine)
 	restarts := make(chan func() error, 1)
-	n.bed, n.journal, n.restarts = bed, &journal{level: n.c.level}, restarts
+	n.bed, n.journal, n.restarts = bed, &journal{}, restarts
 	call := func(ctx context.Context, addr string, request []byte) ([]byte, error) {
 		if refused := n.refuses.Load(); refused != nil && *refused == addr {
 			return nil, syscall.ECONNREFUSED

@@ -68,22 +68,18 @@ func TestCommits(t *testing.T) {
 
 // TestCommitNotice wants followers to apply an entry long before Raft's CommitTimeout.
 func TestCommitNotice(t *testing.T) {
-	for name, option := range formats {
-		t.Run(name, func(t *testing.T) {
-			run(t, 3, func(t *testing.T, c *cluster) {
-				leader := c.leader()
-				for i := range 10 {
-					leader.write("entry")
-					time.Sleep(10 * time.Millisecond)
-					for _, n := range c.nodes {
-						if got := len(n.journal.all()); got != i+2 {
-							t.Fatalf("%s has applied %d of %d entries", n.name(), got, i+2)
-						}
-					}
+	run(t, 3, func(t *testing.T, c *cluster) {
+		leader := c.leader()
+		for i := range 10 {
+			leader.write("entry")
+			time.Sleep(10 * time.Millisecond)
+			for _, n := range c.nodes {
+				if got := len(n.journal.all()); got != i+2 {
+					t.Fatalf("%s has applied %d of %d entries", n.name(), got, i+2)
 				}
-			}, option)
-		})
-	}
+			}
+		}
+	})
 }
 
 // TestUnsyncedIsNotCommitted stalls the leader's disk while the followers store its entry. Raft

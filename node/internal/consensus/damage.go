@@ -27,7 +27,6 @@ func (noState) SetMembers(uint64, []peer.Member) {}
 func (noState) Fail(error)                       {}
 func (noState) Snapshot() (Snapshot, error)      { return nil, ErrNothingNew }
 func (noState) Restore(io.Reader) error          { return errors.ErrUnsupported }
-func (noState) Level() uint64                    { return 0 }
 
 // SendSnapshot sends the newest snapshot to a member whose state is damaged. Raft sends one only for
 // entries that a member lacks. It returns soon after the leadership ends.

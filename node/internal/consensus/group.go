@@ -115,7 +115,7 @@ func Open(cfg Config, m StateMachine) (*Group, error) {
 	if g.damaged() {
 		m, g.in.replace = noState{}, g.replaceState
 	}
-	g.out = newOutbound(g, m, started)
+	g.out = newOutbound(g, started)
 	g.failpoint()
 	log := replayedLog{&truncationGuard{LogStore: cfg.Dir.Log(), abort: abort}, func(e *raft.Log) {
 		select {

@@ -57,28 +57,21 @@ func TestHeartbeatBesideVote(t *testing.T) {
 	}, patient)
 }
 
-// TestSlowDisksCauseNoElection makes each sync take much longer than a heartbeat timeout, in both
-// wire formats. Heartbeats that waited for Raft's main loop would let the leader's lease run out.
+// TestSlowDisksCauseNoElection makes each sync take much longer than a heartbeat timeout.
+// Heartbeats that waited for Raft's main loop would let the leader's lease run out.
 func TestSlowDisksCauseNoElection(t *testing.T) {
-	for name, option := range formats {
-		t.Run(name, func(t *testing.T) {
-			run(t, 3, func(t *testing.T, c *cluster) {
-				leader := c.leader()
-				term := leader.Term()
-				for _, n := range c.nodes {
-					n.machine.SlowDisk(5 * heartbeat)
-				}
-				leader.write(slices.Repeat([]string{"slow"}, 10)...)
-				if c.agree(); !leader.leadsIn(term) {
-					t.Errorf("the term went from %d to %d", term, leader.Term())
-				}
-			}, option)
-		})
-	}
+	run(t, 3, func(t *testing.T, c *cluster) {
+		leader := c.leader()
+		term := leader.Term()
+		for _, n := range c.nodes {
+			n.machine.SlowDisk(5 * heartbeat)
+		}
+		leader.write(slices.Repeat([]string{"slow"}, 10)...)
+		if c.agree(); !leader.leadsIn(term) {
+			t.Errorf("the term went from %d to %d", term, leader.Term())
+		}
+	})
 }
-
-// formats are the options for the two ways in which entries and heartbeats travel.
-var formats = map[string]func(*cluster){"appends": func(*cluster) {}, "raft": func(c *cluster) { c.level = 0 }}
 
 // TestSuppressor drops the heartbeats of one term that follow an answer too soon, and nothing else.
 func TestSuppressor(t *testing.T) {

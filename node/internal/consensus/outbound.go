@@ -7,12 +7,10 @@ import (
 	"net"
 	"slices"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/hashicorp/raft"
 
-	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/internal/consensus/appends"
 )
 
@@ -30,15 +28,13 @@ const (
 // Raft alone sends to an address and accepts the answer of whoever is there, so a voter that lost
 // its disk would vote a second time.
 type outbound struct {
-	*raft.NetworkTransport
-	// unpooled makes a new connection for each vote, transfer and snapshot. A pooled one may have
+	// NetworkTransport makes a new connection for each vote, transfer and snapshot. A pooled one may have
 	// broken since its last use, and Raft would find out only by losing the message.
-	unpooled *raft.NetworkTransport
+	*raft.NetworkTransport
 
 	g          *Group
 	started    <-chan struct{} // closed once g.raft is set
 	addr       []byte          // this node's
-	level      func() uint64
 	sender     *appends.Sender
 	listener   net.Listener // for other members' senders
 	pacer      *appends.Pacer
@@ -48,11 +44,10 @@ type outbound struct {
 	installing sync.Map // IDs of the members that a snapshot is being sent to
 }
 
-func newOutbound(g *Group, m StateMachine, started <-chan struct{}) *outbound {
+func newOutbound(g *Group, started <-chan struct{}) *outbound {
 	t := &outbound{
-		NetworkTransport: newNetworkTransport(g.cfg, g.cfg.Mux.Raft(), 3),
-		unpooled:         newNetworkTransport(g.cfg, make(noListener), 0),
-		g:                g, started: started, addr: []byte(g.cfg.Addr), level: m.Level, listener: g.cfg.Mux.Appends(),
+		NetworkTransport: newNetworkTransport(g.cfg),
+		g:                g, started: started, addr: []byte(g.cfg.Addr), listener: g.cfg.Mux.Appends(),
 		suppressor: newSuppressor(min(g.cfg.HeartbeatTimeout/5, maxQuiet)),
 		absences:   &absences{g: g, answered: map[raft.ServerID]time.Time{}},
 	}
@@ -87,8 +82,6 @@ func (t *outbound) Close() error {
 	t.g.in.close()
 	t.listener.Close()
 	t.sender.Close()
-	t.unpooled.Close()
-	defer t.CloseStreams() // Close leaves the pooled connections open
 	return t.NetworkTransport.Close()
 }
 
@@ -116,7 +109,7 @@ func (t *outbound) AppendEntries(id raft.ServerID, addr raft.ServerAddress, req 
 	sent := *req
 	sent.LeaderCommitIndex = t.g.cfg.Dir.Committable(req.LeaderCommitIndex)
 	at := time.Now()
-	a, err := t.send(appends.Member{ID: id, Addr: addr}, &sent)
+	a, err := t.sender.Send(appends.Member{ID: id, Addr: addr}, &sent)
 	*resp = a.AppendEntriesResponse
 	t.suppressor.record(id, at, req, resp)
 	if replicates {
@@ -170,31 +163,8 @@ func (t *outbound) fill(req *raft.AppendEntriesRequest) {
 	}
 }
 
-// errHungUp means that a member closed a connection for package appends at once.
-var errHungUp = errors.New("the member has closed the connection")
-
-// send uses package appends, or Raft's own encoding for members that may not know it. With an
-// error the answer is zero.
-func (t *outbound) send(to appends.Member, q *raft.AppendEntriesRequest) (appends.Answer, error) {
-	if fsm.FeatureCompactAppends.On(t.level()) {
-		if a, err := t.sender.Send(to, q); err != errHungUp {
-			return a, err
-		}
-	}
-	a := appends.Answer{Clients: true} // Raft's response does not say
-	// A copy keeps the caller's request off the heap.
-	if err := t.NetworkTransport.AppendEntries(to.ID, target(to.ID, to.Addr), new(*q), &a.AppendEntriesResponse); err != nil {
-		return appends.Answer{}, err
-	}
-	return a, nil
-}
-
 func (t *outbound) dialAppends(to appends.Member) (net.Conn, error) {
-	conn, err := t.g.cfg.Mux.DialAppends(context.Background(), string(to.Addr), string(to.ID))
-	if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
-		err = errHungUp
-	}
-	return conn, err
+	return t.g.cfg.Mux.DialAppends(context.Background(), string(to.Addr), string(to.ID))
 }
 
 func (t *outbound) otherVoters() (ids []raft.ServerID) {
@@ -218,12 +188,12 @@ func (t *outbound) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (raf
 
 // RequestVote implements raft.Transport.
 func (t *outbound) RequestVote(id raft.ServerID, addr raft.ServerAddress, req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
-	return t.unpooled.RequestVote(id, target(id, addr), req, resp)
+	return t.NetworkTransport.RequestVote(id, target(id, addr), req, resp)
 }
 
 // RequestPreVote implements raft.WithPreVote.
 func (t *outbound) RequestPreVote(id raft.ServerID, addr raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
-	return t.unpooled.RequestPreVote(id, target(id, addr), req, resp)
+	return t.NetworkTransport.RequestPreVote(id, target(id, addr), req, resp)
 }
 
 // ErrInstalling means that a snapshot is on its way to a member. The pieces of a second would get mixed up with it.
@@ -247,10 +217,10 @@ func (t *outbound) InstallSnapshot(id raft.ServerID, addr raft.ServerAddress, re
 	if err != nil {
 		return err
 	}
-	return t.unpooled.InstallSnapshot(id, target(id, addr), req, resp, data)
+	return t.NetworkTransport.InstallSnapshot(id, target(id, addr), req, resp, data)
 }
 
 // TimeoutNow implements raft.Transport.
 func (t *outbound) TimeoutNow(id raft.ServerID, addr raft.ServerAddress, req *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
-	return t.unpooled.TimeoutNow(id, target(id, addr), req, resp)
+	return t.NetworkTransport.TimeoutNow(id, target(id, addr), req, resp)
 }

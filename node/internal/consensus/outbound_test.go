@@ -64,7 +64,7 @@ func TestSnapshotOfLaterTerm(t *testing.T) {
 		if err := old.out.InstallSnapshot(id, addr, q, &raft.InstallSnapshotResponse{}, strings.NewReader("")); !errors.Is(err, errDeposed) {
 			t.Errorf("the sender: %v", err)
 		}
-		err = old.out.unpooled.InstallSnapshot(id, target(id, addr), q, &raft.InstallSnapshotResponse{}, state)
+		err = old.out.NetworkTransport.InstallSnapshot(id, target(id, addr), q, &raft.InstallSnapshotResponse{}, state)
 		if has := behind.bed.Dir.NewestSnapshot(); err == nil || has.Index != 0 {
 			t.Errorf("the receiver: %v; in term %d it has a snapshot of term %d", err, behind.Term(), has.Term)
 		}

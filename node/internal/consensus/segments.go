@@ -11,7 +11,6 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/internal/cold"
 	"github.com/trivetdb/trivet/node/internal/peer"
 	"github.com/trivetdb/trivet/node/internal/store"
@@ -49,8 +48,8 @@ type segments struct{ g *Group }
 // sendAhead sends the segments that a member lacks, and returns a reader of the whole snapshot.
 func (s segments) sendAhead(id raft.ServerID, addr raft.ServerAddress, q *raft.InstallSnapshotRequest, snapshot io.Reader) (io.Reader, error) {
 	manifest, snapshot, err := cold.PeekManifest(snapshot)
-	if err != nil || manifest == nil && !fsm.FeatureColdSnapshots.On(s.g.out.level()) { // older versions know no offers
-		return snapshot, err
+	if err != nil {
+		return nil, err
 	}
 	store := s.g.cfg.Dir.Cold()
 	release, err := store.Hold(manifest) // fails if a newer snapshot has replaced this one; Raft tries again

@@ -29,8 +29,6 @@ type StateMachine interface {
 	Snapshot() (Snapshot, error)
 	// Restore replaces the state by what a Snapshot wrote.
 	Restore(io.Reader) error
-	// Level returns the cluster's level, which decides the wire format of entries.
-	Level() uint64
 }
 
 // A Snapshot is a frozen state on its way to the disk. Its methods run beside Apply.

@@ -12,12 +12,10 @@ import (
 	"github.com/trivetdb/trivet/transport"
 )
 
-// newNetworkTransport returns Raft's own transport on the peer port, with a pool of idle
-// connections for each member.
-func newNetworkTransport(cfg Config, l net.Listener, pool int) *raft.NetworkTransport {
+// newNetworkTransport returns Raft's own transport on the peer port, with no pool of connections.
+func newNetworkTransport(cfg Config) *raft.NetworkTransport {
 	return raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-		Stream:                  streamLayer{l, cfg.Mux, hostPort(cfg.Addr)},
-		MaxPool:                 pool,
+		Stream:                  streamLayer{cfg.Mux.Raft(), cfg.Mux, hostPort(cfg.Addr)},
 		Timeout:                 messageTimeout,
 		Logger:                  logging.HCLog(cfg.Log),
 		MsgpackUseNewTimeFormat: true,
@@ -47,13 +45,6 @@ func (s streamLayer) Dial(to raft.ServerAddress, timeout time.Duration) (net.Con
 
 // Addr returns the address that other nodes know.
 func (s streamLayer) Addr() net.Addr { return s.self }
-
-// noListener is the listener of a transport that only sends. It must be closed only once.
-type noListener chan struct{}
-
-func (l noListener) Accept() (net.Conn, error) { <-l; return nil, net.ErrClosed }
-func (l noListener) Close() error              { close(l); return nil }
-func (l noListener) Addr() net.Addr            { return nil }
 
 // A hostPort is an address as configured. Unlike a net.TCPAddr it can hold a DNS name.
 type hostPort string

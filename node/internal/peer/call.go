@@ -75,14 +75,6 @@ func (r *Router) HandleInline(kind byte, when func() bool, h Handler) {
 // Always is the condition for a handler that never waits.
 func Always() bool { return true }
 
-// Handler returns the handler of a kind, or nil.
-func (r *Router) Handler(kind byte) Handler {
-	if to := r.routes[kind].Load(); to != nil {
-		return to.handle
-	}
-	return nil
-}
-
 // Inline reports whether a request can be answered without waiting. It is
 // [transport.Options.Quick].
 func (r *Router) Inline(request []byte) bool {
@@ -98,11 +90,11 @@ func (r *Router) Serve(ctx context.Context, request []byte) ([]byte, error) {
 	if len(request) == 0 {
 		return nil, errors.New("empty call")
 	}
-	handle := r.Handler(request[0])
-	if handle == nil {
+	to := r.routes[request[0]].Load()
+	if to == nil {
 		return nil, fmt.Errorf("unknown call %q", request[0])
 	}
-	return handle(ctx, request[1:])
+	return to.handle(ctx, request[1:])
 }
 
 // JSON returns a Handler whose request and reply are JSON.

@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/node/internal/peer"
 	"github.com/trivetdb/trivet/node/internal/task"
@@ -22,18 +21,16 @@ const (
 
 // Config is what a Keyring needs before the node has a cluster.
 type Config struct {
-	Store    Store
-	Log      *slog.Logger
-	Hashes   []string // of the configured passwords
-	Member   bool     // the data directory belongs to a cluster
-	HeldBack bool     // --max-level keeps the cluster below fsm.FeatureDerivedSecret
+	Store  Store
+	Log    *slog.Logger
+	Hashes []string // of the configured passwords
+	Member bool     // the data directory belongs to a cluster
 }
 
 // A Cluster is what a running Keyring works with.
 type Cluster struct {
 	Self       string // this node's ID
 	Members    func() []peer.Member
-	Level      func() uint64
 	Call       peer.Client
 	Router     *peer.Router
 	Gossip     *Gossip
@@ -69,7 +66,7 @@ func Open(cfg Config) *Keyring {
 	k.saved = stored
 	r := ring{previous: stored}.with(k.deriver.derive(cfg.Hashes))
 	// A member without stored secrets had no password, or ran an older version.
-	if len(r.all()) == 0 || len(stored) == 0 && readable && (cfg.Member || cfg.HeldBack) {
+	if len(r.all()) == 0 || len(stored) == 0 && readable && cfg.Member {
 		r = r.opened()
 	}
 	k.use(r)
@@ -156,13 +153,9 @@ func (k *Keyring) prune(ctx context.Context, r ring) (_ ring, waiting string) {
 		return r, "this node is not a member"
 	}
 	if lagging := k.lagging(ctx, members, r.current); len(lagging) > 0 {
-		return r, "these members are down, run an older version or have another password: " + strings.Join(lagging, ", ")
+		return r, "these members are down or have another password: " + strings.Join(lagging, ", ")
 	}
-	pruned := ring{current: r.current}
-	if r.open() && !fsm.FeatureDerivedSecret.On(k.cluster.Level()) { // a node may be rolled back to a version that derives none
-		return pruned.opened(), "the cluster's level has not been raised, so nodes can still be rolled back; see --max-level"
-	}
-	return pruned, ""
+	return ring{current: r.current}, ""
 }
 
 // lagging returns the names of the other members that promise none of the secrets.

@@ -59,9 +59,6 @@ func (b *Blocking) Queue(db int, w fsm.Wait, wake func(wrongType bool)) backend.
 	if w.Kind == fsm.WaitStream {
 		return b.machine.streams.Add(db, w, wake)
 	}
-	if !fsm.FeatureAwaitedMoves.On(b.machine.Level()) {
-		w.Destination = nil
-	}
 	place := b.waiters.Add(db, w, wake)
 	if !w.Claims {
 		return place

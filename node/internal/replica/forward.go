@@ -28,8 +28,7 @@ const (
 	replyWithheld    = 'h' // applied; the replies are large, and the caller finds them in its own state
 )
 
-// outcomeMoving is set in the outcome of a batch while blocked clients move elements to other lists. The leader
-// knows of none without fsm.FeatureAwaitedMoves.
+// outcomeMoving is set in the outcome of a batch while blocked clients move elements to other lists.
 const outcomeMoving = 0x80
 
 // withheldTimeout is how long a node waits for its own state to have large replies before it asks
@@ -110,7 +109,7 @@ func (f *forwarder) serve(ctx context.Context, body []byte, full bool) []byte {
 		most = f.mostCopied() // beyond it the caller waits for its own state once more
 	}
 	size := weight(result.Replies)
-	if fsm.FeatureLargeWrites.On(f.machine.Level()) && (size > most || size > MaxWhole && !f.machine.governor.relief.Fits(int64(size))) {
+	if size > most || size > MaxWhole && !f.machine.governor.relief.Fits(int64(size)) {
 		out := f.group.AppendCommit(binary.AppendUvarint([]byte{replyWithheld, byte(result.Outcome)}, index), index)
 		return binary.AppendUvarint(out, uint64(size))
 	}
@@ -180,7 +179,7 @@ func (f *forwarder) outcome(sent fsm.Outcome) fsm.Outcome {
 type withheld struct {
 	outcome fsm.Outcome
 	index   uint64
-	bytes   int64 // of the replies; 0 from an older leader
+	bytes   int64 // of the replies
 }
 
 // withheldResult finds a batch's replies in this node's own state, once that has applied the

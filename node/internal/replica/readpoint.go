@@ -85,8 +85,8 @@ func (p *readPoints) ask(ctx context.Context, addr string) (readPoint, error) {
 	}
 	rest := reply[1+size:]
 	now, size := binary.Varint(rest)
-	if size <= 0 { // an older version does not say
-		return readPoint{index, c.Local()}, nil
+	if size <= 0 {
+		return readPoint{}, errTruncated
 	}
 	p.group.LearnCommit(rest[size:])
 	c.Follow(now)
@@ -99,7 +99,7 @@ func (p *readPoints) ask(ctx context.Context, addr string) (readPoint, error) {
 	return readPoint{index, now}, nil
 }
 
-// serve answers ask. Older versions do not say who they are.
+// serve answers ask.
 func (p *readPoints) serve(ctx context.Context, body []byte) ([]byte, error) {
 	var from consensus.Requester
 	if term, size := binary.Uvarint(body); size > 0 {

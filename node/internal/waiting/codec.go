@@ -11,7 +11,7 @@ import (
 
 var errMessage = errors.New("malformed message about blocked clients")
 
-// hasDestination is set in the kind of a wait if its destination follows. That needs fsm.FeatureAwaitedMoves.
+// hasDestination is set in the kind of a wait if its destination follows.
 const hasDestination = 0x80
 
 func appendOrigin(b []byte, o fsm.Origin) []byte {

@@ -100,19 +100,14 @@ func (m Member) Metrics(ctx context.Context) (string, error) {
 }
 
 // RemoveMember removes a member and returns the node's reply. Nodes refuse a risky removal, such
-// as the leader's, unless it is confirmed. The first attempt leaves out YES, because older nodes
-// neither know that word nor ask for it.
+// as the leader's, unless it is confirmed.
 func (c *Client) RemoveMember(ctx context.Context, name string, confirmed bool) (string, error) {
-	reply, err := c.Do(ctx, "RAFT", "REMOVE", name)
-	if err == nil {
-		return reply, nil
+	if confirmed {
+		return c.Do(ctx, "RAFT", "REMOVE", name, "YES")
 	}
-	risk := spec.ErrorID("removal-unconfirmed").Parts(err)
-	switch {
-	case risk == nil:
-		return "", err
-	case !confirmed:
+	reply, err := c.Do(ctx, "RAFT", "REMOVE", name)
+	if risk := spec.ErrorID("removal-unconfirmed").Parts(err); risk != nil {
 		return "", fmt.Errorf("not without --yes: %s", risk[0])
 	}
-	return c.Do(ctx, "RAFT", "REMOVE", name, "YES")
+	return reply, err
 }

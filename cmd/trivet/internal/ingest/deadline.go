@@ -19,8 +19,7 @@ func (d deadline) command(key string) []any {
 }
 
 // takeDeadlines takes the deadlines out of a hash, and the fields that have expired. They are
-// set by HPEXPIREAT afterwards, so a cluster that does not know that command still gets the
-// hash.
+// set by HPEXPIREAT afterwards, which also works for a hash that is written in parts.
 func takeDeadlines(v *rdb.Value) (list []deadline) {
 	if v.Deadlines == nil {
 		return nil
@@ -40,16 +39,6 @@ func takeDeadlines(v *rdb.Value) (list []deadline) {
 	return list
 }
 
-const noDeadlines = "the cluster does not support HPEXPIREAT yet: upgrade all nodes, then import again with --replace"
-
-// deadlineReason is what a report says if a node refuses HPEXPIREAT.
-func deadlineReason(err error) string {
-	if unknownCommand(err) {
-		return noDeadlines
-	}
-	return reason(err)
-}
-
 func unknownCommand(err error) bool { return strings.HasPrefix(replyText(err), "ERR unknown command") }
 
 // expireFields sends the commands for fields of hashes that are there, and notes of which
@@ -65,7 +54,7 @@ func (w *Writer) expireFields(ctx context.Context, commands [][]any, of []*Recor
 				continue
 			}
 			noted = r
-			w.report.last(r, deadlineReason(fault))
+			w.report.last(r, reason(fault))
 		}
 		if err != nil {
 			return err

@@ -30,17 +30,15 @@ func printed(t *testing.T, src Source, target Target) (string, error) {
 	return b.String(), err
 }
 
-// TestNewerServers imports what Redis 8.2 and Valkey 9.1 saved into a cluster that does not
-// know deadlines of fields yet.
+// TestNewerServers imports what Redis 8.2 and Valkey 9.1 saved.
 func TestNewerServers(t *testing.T) {
 	t.Parallel()
-	n := cluster.Start(t, 1, "--max-level", "2").Nodes[0]
-	lasting := "written with fields that do not expire 2: " + noDeadlines + "\n"
+	n := leveledNode(t)
 	vector := `failed 1: value of the module type "vectorset", which only that module can read: trivet has no such type
   database 0, key "vec"
 `
 	for name, want := range map[string][]string{
-		"redis-8.2": {vector, lasting}, "valkey-9.1": {lasting},
+		"redis-8.2": {vector}, "valkey-9.1": {"10 keys written"},
 		"stream-length": {"database 0: 2 keys written\n"},
 	} {
 		got, err := printed(t, from(t, name), to(true, n.Redis))
@@ -106,10 +104,9 @@ func TestDeadlines(t *testing.T) {
 	}
 }
 
-// TestDeadlinesInParts has a hash that is written in parts get its fields' deadlines, if the
-// cluster knows them, before it gets its name.
+// TestDeadlinesInParts has a hash that is written in parts get its fields' deadlines.
 func TestDeadlinesInParts(t *testing.T) {
-	n := cluster.Start(t, 1, "--max-level", "2").Nodes[0]
+	n := leveledNode(t)
 	large(t, 2000)
 	v := rdb.Value{Kind: rdb.Hash}
 	for i := range 300 {
@@ -120,12 +117,14 @@ func TestDeadlinesInParts(t *testing.T) {
 	if r.Value == nil || len(r.Fields) != 150 {
 		t.Fatalf("%d bytes of payload, %d deadlines", len(r.Payload), len(r.Fields))
 	}
-	same(t, shown(t, to(false, n.Redis), r), "database 0: 1 key written\nwritten with fields that do not expire 1: "+noDeadlines+
-		"\n  database 0, key \"h\"\n")
+	same(t, shown(t, to(false, n.Redis), r), "database 0: 1 key written\n")
 	c := to(false).Client(n.Redis, 0)
 	defer c.Close()
 	if got := c.HLen(t.Context(), "h").Val(); got != 300 {
 		t.Errorf("%d fields", got)
+	}
+	if got := c.HTTL(t.Context(), "h", "field298", "field299").Val(); len(got) != 2 || got[0] != -1 || got[1] <= 0 {
+		t.Errorf("the last fields live for %v seconds", got)
 	}
 }
 

@@ -110,7 +110,7 @@ func (d *draft) expireFields(ctx context.Context, r *Record) error {
 			return err
 		}
 		if err := firstError(replies); err != nil {
-			d.lasting = deadlineReason(err)
+			d.lasting = reason(err)
 		}
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 
+	"github.com/trivetdb/trivet/cmd/trivet/internal/display"
 	"github.com/trivetdb/trivet/node/backup"
 )
 
@@ -99,11 +100,11 @@ func (d *download) Write(b []byte) (n int, _ error) {
 	n, d.err = d.file.Write(b)
 	d.got += int64(n)
 	d.progress.tell(func(seconds float64) string {
-		text := "received " + size(float64(d.got))
+		text := "received " + display.Bytes(float64(d.got))
 		if d.length > 0 {
-			text += " of " + size(float64(d.length))
+			text += " of " + display.Bytes(float64(d.length))
 		}
-		return fmt.Sprintf("%s, %s/s", text, size(float64(d.got)/seconds))
+		return fmt.Sprintf("%s, %s/s", text, display.Bytes(float64(d.got)/seconds))
 	})
 	return n, d.err
 }

@@ -64,11 +64,3 @@ func (p *Progress) Finish() {
 		p.open = false
 	}
 }
-
-// size shows a number of bytes.
-func size(n float64) string {
-	if n < 1<<20 {
-		return fmt.Sprintf("%.1f KiB", n/(1<<10))
-	}
-	return fmt.Sprintf("%.1f MiB", n/(1<<20))
-}

@@ -90,7 +90,6 @@ func late(at int64) bool { return at != 0 && at <= time.Now().UnixMilli() }
 // What a key can lose on its way.
 const (
 	lostModuleData = "metadata of a Redis module is missing, because trivet has no modules"
-	lostToLevel    = "the cluster cannot hold all of this stream's IDMP state, released entries or consumer state yet: upgrade all nodes, then import again with --replace"
 	lostMessages   = "the IDMP history of a large stream is missing, because no command lists it: " + readWhole
 	lostOrder      = "the released entries of a large stream are in ID order, because no command shows their order: " + readWhole
 	readWhole      = "import an RDB file, or allow PSYNC"

@@ -9,19 +9,6 @@ import (
 	"github.com/trivetdb/trivet/fsm/rdb"
 )
 
-// downgrade rewrites the payload of a stream for a cluster below level 4, and reports whether it is one.
-func (r *Record) downgrade() bool {
-	v, err := rdb.ReadDump(r.Payload)
-	if err != nil || v.Kind != rdb.Streams {
-		return false
-	}
-	if v.Stream.Downgrade() {
-		r.Losses = append(r.Losses, lostToLevel)
-	}
-	r.Payload = rdb.AppendDump(nil, &v)
-	return true
-}
-
 // addStreamState gives a stream what it has besides its entries.
 func (d *draft) addStreamState(ctx context.Context, r *Record) error {
 	if d.kind != rdb.Streams {
@@ -35,13 +22,6 @@ func (d *draft) addStreamState(ctx context.Context, r *Record) error {
 	request = append(request, []any{"XSETID", d.name, formatID(s.Last), "ENTRIESADDED", s.Added, "MAXDELETEDID", formatID(s.MaxDeleted)})
 	if _, err := d.extend(ctx, request); err != nil || d.settled {
 		return err
-	}
-	replies, err := d.w.do(ctx, d.key.DB, [][]any{mergeCommand(d.name, &rdb.Stream{})})
-	if err != nil {
-		return err
-	}
-	if replyText(replies[0].Err()) == "ERR syntax error" { // the cluster is below level 4
-		return d.addGroups(ctx, s)
 	}
 	for part := range stateParts(s) {
 		if _, err := d.extend(ctx, [][]any{mergeCommand(d.name, part)}); err != nil || d.settled {
@@ -121,30 +101,3 @@ func groupParts(g *rdb.Group) iter.Seq[rdb.Group] {
 }
 
 func compareIDs(a, b rdb.ID) int { return cmp.Or(cmp.Compare(a.Ms, b.Ms), cmp.Compare(a.Seq, b.Seq)) }
-
-// addGroups creates the consumer groups with Redis's commands, which cannot set the times of
-// consumers, and leave out pending entries that are no longer in the stream.
-func (d *draft) addGroups(ctx context.Context, s *rdb.Stream) error {
-	lost := s.Downgrade()
-	var commands [][]any
-	for _, g := range s.Groups {
-		lost = lost || len(g.Consumers) > 0
-		commands = append(commands, []any{"XGROUP", "CREATE", d.name, g.Name, formatID(g.Last), "ENTRIESREAD", g.Read})
-		for _, c := range g.Consumers {
-			commands = append(commands, []any{"XGROUP", "CREATECONSUMER", d.name, g.Name, c.Name})
-		}
-		for _, p := range g.Pending {
-			commands = append(commands, []any{"XCLAIM", d.name, g.Name, g.Consumers[p.Consumer].Name, 0, formatID(p.ID),
-				"TIME", p.Delivered, "RETRYCOUNT", p.Count, "FORCE", "JUSTID"})
-		}
-	}
-	if lost {
-		d.key.Losses = append(d.key.Losses, lostToLevel)
-	}
-	for request := range slices.Chunk(commands, batchKeys) {
-		if _, err := d.extend(ctx, request); err != nil || d.settled {
-			return err
-		}
-	}
-	return nil
-}

@@ -16,24 +16,20 @@ import (
 	"github.com/trivetdb/trivet/test/cluster"
 )
 
-// nodesAt starts a cluster of one node for each data level, and waits for them together.
-func nodesAt(t *testing.T, levels ...int) (clients []*redis.Client) {
+// leveledNode starts a cluster of one node, and waits until it has raised its level.
+func leveledNode(t *testing.T) *cluster.Node {
 	t.Helper()
-	for _, level := range levels {
-		n := cluster.New(t).Add("--bootstrap-expect", "1", "--max-level", fmt.Sprint(level))
-		n.Start()
-		c := to(false).Client(n.Redis, 0)
-		t.Cleanup(func() { c.Close() })
-		clients = append(clients, c)
-	}
-	for i, c := range clients {
-		for end := time.Now().Add(time.Minute); !strings.Contains(c.Info(t.Context(), "raft").Val(), fmt.Sprintf("\nlevel:%d", levels[i])); time.Sleep(10 * time.Millisecond) {
-			if time.Now().After(end) {
-				t.Fatalf("the cluster does not reach level %d", levels[i])
-			}
-		}
-	}
-	return clients
+	c := cluster.Start(t, 1)
+	c.Leveled()
+	return c.Nodes[0]
+}
+
+// leveledClient returns a client of a new leveledNode.
+func leveledClient(t *testing.T) *redis.Client {
+	t.Helper()
+	c := to(false).Client(leveledNode(t).Redis, 0)
+	t.Cleanup(func() { c.Close() })
+	return c
 }
 
 // busyStream has more state of each kind than one request carries. Most of its pending entries are deleted.
@@ -66,8 +62,7 @@ func storedStream(t *testing.T, c *redis.Client, name string) *rdb.Stream {
 }
 
 func TestStreamState(t *testing.T) {
-	nodes := nodesAt(t, 4, 4, 3)
-	source, target, old := nodes[0], nodes[1], nodes[2]
+	source, target := leveledClient(t), leveledClient(t)
 	path := save(t, "", rdb.Key{Name: "s", Value: rdb.Value{Kind: rdb.Streams, Stream: busyStream()}})
 	const written = "database 0: 1 key written\n"
 	incomplete := func(loss string) string { return "written incompletely 1: " + loss + "\n  database 0, key \"s\"\n" }
@@ -87,9 +82,6 @@ func TestStreamState(t *testing.T) {
 		}
 		if got := run(openFile(t, path), source, written); !reflect.DeepEqual(got, busyStream()) {
 			t.Errorf("%s: got %.500s", way, fmt.Sprint(got.IDMP, got.Groups))
-		}
-		if got := run(openFile(t, path), old, written+incomplete(lostToLevel)); len(got.Entries) != 300 || len(got.Groups[0].Pending) < 300 {
-			t.Errorf("%s, at level 3: %d entries, %d pending", way, len(got.Entries), len(got.Groups[0].Pending))
 		}
 	}
 
@@ -115,16 +107,12 @@ func TestStreamState(t *testing.T) {
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("in pages: got %.500s", fmt.Sprint(got.IDMP, got.Groups[0].Consumers, got.Groups))
 	}
-
-	// Redis 8.8 writes every stream in its newest format, which alone is no loss.
-	plain := rdb.Value{Kind: rdb.Streams, Stream: &rdb.Stream{IDMP: rdb.IDMP{Duration: 100, MaxSize: 100}}}
-	run(&records{list: []*Record{record(0, "s", plain)}}, old, written)
 }
 
 // TestLossesAreNamed imports a file of Redis 8.8, and then more faulty keys than a report usually names.
 func TestLossesAreNamed(t *testing.T) {
 	t.Parallel()
-	c := nodesAt(t, 4)[0]
+	c := leveledClient(t)
 	target := to(true, c.Options().Addr)
 	got, err := printed(t, openFile(t, "../../../../fsm/rdb/testdata/redis-8.8.rdb"), target)
 	if err != nil {

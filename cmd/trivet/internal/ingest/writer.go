@@ -12,6 +12,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/trivetdb/trivet/cmd/trivet/internal/display"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/input"
 )
 
@@ -76,7 +77,7 @@ func (w *Writer) line(done, seconds float64) string {
 	if w.draft != nil {
 		bytes += float64(w.draft.bytes)
 	}
-	text := fmt.Sprintf("%d keys, %s, %.0f keys/s, %s/s", n, size(bytes), float64(n)/seconds, size(bytes/seconds))
+	text := fmt.Sprintf("%d keys, %s, %.0f keys/s, %s/s", n, display.Bytes(bytes), float64(n)/seconds, display.Bytes(bytes/seconds))
 	if done > 0 {
 		text = fmt.Sprintf("%3.0f %%: %s", 100*done, text)
 	}
@@ -202,9 +203,6 @@ func (w *Writer) flush(ctx context.Context) error {
 	batch := w.batch
 	w.batch, w.bytes = nil, 0
 	replies, err := w.restore(ctx, batch)
-	if err == nil {
-		err = w.restoreDowngraded(ctx, batch, replies)
-	}
 	var expiries [][]any
 	var of []*Record
 	for i, r := range batch {
@@ -241,26 +239,6 @@ func (w *Writer) restore(ctx context.Context, batch []*Record) ([]*redis.Cmd, er
 		}
 	}
 	return w.do(ctx, batch[0].DB, commands)
-}
-
-// restoreDowngraded sends streams again in an older format if the cluster is too old for theirs,
-// and replaces their replies.
-func (w *Writer) restoreDowngraded(ctx context.Context, batch []*Record, replies []*redis.Cmd) error {
-	var again []*Record
-	var places []int
-	for i, r := range batch {
-		if strings.HasPrefix(replyText(replies[i].Err()), "ERR DUMP payload version") && r.downgrade() {
-			again, places = append(again, r), append(places, i)
-		}
-	}
-	if len(again) == 0 {
-		return nil
-	}
-	second, err := w.restore(ctx, again)
-	for i, at := range places {
-		replies[at] = second[i]
-	}
-	return err
 }
 
 // unknown is the fate of what was sent when a connection ended.

@@ -122,7 +122,7 @@ func (s *Side) awaitDeliveries(ctx context.Context, within time.Duration) error 
 		text, err := s.report(ctx, "INFO", "stats")
 		pops := parseFields(text).number("pops_in_transit")
 		switch {
-		case err != nil || pops <= 0: // older versions do not say
+		case err != nil || pops <= 0:
 			return err
 		case time.Now().After(end):
 			return riskError{fmt.Sprintf("%v has answered %s whose jobs have not reached their workers", s, count(pops, "pop")),

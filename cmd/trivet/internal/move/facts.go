@@ -99,7 +99,7 @@ func (s *Side) lookWithoutInfo(ctx context.Context) (fields, error) {
 	return fields{"redis_mode": text("mode"), "redis_version": text("version"), "role": text("role")}, nil
 }
 
-// errCannotProbe is what a node of 9b8aed42 answers, and one whose user may not follow a primary.
+// errCannotProbe is the answer to a user that may not follow a primary.
 var errCannotProbe = errors.New("the cluster cannot look at other servers")
 
 // probe returns the facts of another server as this cluster finds them, with the credentials that a link
@@ -116,7 +116,7 @@ func (s *Side) probePrimary(ctx context.Context) (facts, error) {
 func (s *Side) dryRun(ctx context.Context, addr string, command []any) (facts, error) {
 	text, err := s.client.Do(ctx, append(command, "DRYRUN")...).Text()
 	switch {
-	case isForbidden(err) || isReply(err) && err.Error() == "ERR syntax error":
+	case isForbidden(err):
 		return facts{}, errCannotProbe
 	case isReply(err):
 		return facts{}, errors.New(strings.TrimPrefix(err.Error(), "ERR "))

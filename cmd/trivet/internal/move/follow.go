@@ -86,9 +86,6 @@ func (f *Follow) Look(ctx context.Context, cluster *Side) (*change.Plan, error) 
 	if err != nil {
 		return nil, err
 	}
-	if level := f.cluster.level(); level > 0 && !fsm.FeatureLinkSource.On(level) {
-		p.warn("Below level %d the link takes any full sync, even from a primary that has lost its data: see docs/upgrading.md.", fsm.FeatureLinkSource.Level())
-	}
 	condition = append(condition, f.planUsers(ctx)...)
 	var all steps
 	all.add(f.cluster, "become a read-only replica of "+addr, func(ctx context.Context) error {
@@ -110,13 +107,13 @@ func (f *Follow) Look(ctx context.Context, cluster *Side) (*change.Plan, error) 
 // awaitLevel waits until a new cluster can replicate.
 func (s *Side) awaitLevel(ctx context.Context) error {
 	return eventually(ctx, levelTime, func() error {
-		if _, known := s.fields["level"]; !known || fsm.FeatureReplication.On(s.level()) {
+		if _, known := s.fields["level"]; !known || s.level() >= fsm.RollingLevel {
 			return nil
 		}
 		if err := s.look(ctx); err != nil {
 			return err
 		}
-		return fmt.Errorf("replication needs a leader and cluster level 4, and %v has level %d: start or upgrade all nodes, and see trivet status", s, s.level())
+		return fmt.Errorf("replication needs a leader and cluster level %d, and %v has level %d: start or upgrade all nodes, and see trivet status", fsm.RollingLevel, s, s.level())
 	})
 }
 
@@ -204,7 +201,7 @@ func (f *Follow) weighData(ctx context.Context) (condition []any, _ error) {
 	case continues && ahead > 0:
 		p.lose(fmt.Sprintf("%v: the last %d bytes of its former primary's writes, which %v never got", cluster, ahead, f.source), f.Replace,
 			fmt.Errorf("%v has taken over without the last %d bytes of writes that the cluster has: add --replace to drop those, as Redis has", f.source, ahead))
-	case continues && !f.Replace && !sameAddr && fsm.FeatureLinkSource.On(cluster.level()):
+	case continues && !f.Replace && !sameAddr:
 		return []any{"NOREPLACE"}, nil
 	case sameAddr:
 	default:
@@ -250,7 +247,7 @@ func (f *Follow) adoptName(ctx context.Context, all *steps) {
 		return
 	}
 	hello, ok := f.direct.overhear(ctx)
-	if !ok || !fsm.FeatureLinkSource.On(f.cluster.level()) || f.cluster.need(ctx, maySet) != nil {
+	if !ok || f.cluster.need(ctx, maySet) != nil {
 		f.plan.warn("Sentinels watch %v. Do not list the cluster among your clients' Sentinels before you have set its %s: see docs/import.md.", f.source, fsm.SentinelName)
 		return
 	}

@@ -234,7 +234,7 @@ func (c *Cutover) hold(ctx context.Context) error {
 		text, err := c.from.report(ctx, "INFO", "clients")
 		nodes := parseFields(text).number("unpaused_nodes")
 		switch {
-		case err != nil || nodes <= 0: // older versions do not say
+		case err != nil || nodes <= 0:
 			return err
 		case time.Now().After(end):
 			c.skipsNodes = c.Force

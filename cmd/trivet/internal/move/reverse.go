@@ -9,7 +9,6 @@ import (
 	"net"
 	"strings"
 
-	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/acl"
 )
 
@@ -81,11 +80,7 @@ func (c *Cutover) checkReverse(ctx context.Context) {
 
 // followBack makes a trivet follow the new primary, and keep its data if another server answers there.
 func (c *Cutover) followBack(ctx context.Context) error {
-	args := followCommand(c.Reverse, c.to.credentials())
-	if fsm.FeatureLinkSource.On(c.from.level()) {
-		args = append(args, "NOREPLACE")
-	}
-	return c.from.do(ctx, args...)
+	return c.from.do(ctx, append(followCommand(c.Reverse, c.to.credentials()), "NOREPLACE")...)
 }
 
 // A Redis follows the cluster as a user that only this cluster has. So it cannot lose its data to another server
