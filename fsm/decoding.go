@@ -114,6 +114,7 @@ func decodeState(d *value.Decoder, e Eviction, space keyspace.Space) (*State, er
 			continue
 		}
 		s.store.Keys.Level = s.store.Level
+		s.store.UpdateJobKeys()
 		loader.Database(mark, s.misplaced)
 	}
 	d.Finish()

@@ -49,9 +49,10 @@ func (f *Frozen) Lasting() int64 {
 
 // LastingKeys yields the names of the keys that Lasting counts.
 func (f *Frozen) LastingKeys(yield func(string) bool) {
+	holdsJob := f.keys.Keyspace().JobKeys.HoldsJob
 	for db := range f.keys.DBs {
 		for o := range f.keys.DBs[db].All() {
-			if (o.ExpireAt() == 0 || keyspace.HoldsJob(o.Key)) && !yield(o.Key) {
+			if (o.ExpireAt() == 0 || holdsJob(o.Key)) && !yield(o.Key) {
 				return
 			}
 		}

@@ -29,6 +29,7 @@ var (
 	FeatureWaitingPushes  = level.WaitingPushes
 	FeatureSentinelGroups = level.SentinelGroups
 	FeatureIntroductions  = level.Introductions
+	FeatureKeyLayouts     = level.KeyLayouts
 	FeatureTimeResets     = level.TimeResets
 )
 

@@ -210,6 +210,9 @@ func replaceData(s *exec.Store, from *State) {
 	scripts := s.Scripts
 	s.Keys.Undo.OnUndo(func() { s.Scripts = scripts })
 	s.Scripts, s.Functions, s.Deliveries = from.store.Scripts, from.store.Functions, exec.Deliveries{}
+	if level.KeyLayouts.On(s.Level) {
+		from.store.Settings = settings.KeepLayouts(s.Settings, from.store.Settings)
+	}
 	s.Settings, s.Users, s.Transit = settings.KeepArchive(s.Settings, from.store.Settings), from.store.Users, limits.Transit{}
 	s.Keys.Replace(&from.store.Keys)
 	for db := range s.Keys.DBs {

@@ -43,6 +43,7 @@ type Player struct {
 func NewPlayer(s *State) *Player {
 	was := s.store.Replicated
 	unlimited := settings.With(settings.None, [][]byte{[]byte("work-memory"), []byte(num.Format(settings.MaxWorkLimit))})
+	unlimited = settings.KeepLayouts(was.Settings, unlimited)
 	s.store.Replicated = exec.Replicated{
 		Now: was.Now, Level: was.Level, Functions: was.Functions, Users: was.Users, Settings: settings.ForStandby(unlimited, was.Settings),
 		Link: Link{Addr: link.Archive, Session: 1, Standby: true, Users: acl.ImportAll, Position: Position{ID: "archive"}},

@@ -9,6 +9,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
+	"github.com/trivetdb/trivet/fsm/layout"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/test/random"
 )
@@ -66,12 +67,52 @@ func TestResultsGiveWay(t *testing.T) {
 	}
 }
 
+// antLayouts are those of a library that does not exist.
+var antLayouts = (&layout.Set{Jobs: []layout.Pattern{{Prefix: "ant/", Suffix: "/job"}}, Locks: []layout.Pattern{{Suffix: "/held"}}}).String()
+
+// sparing returns a machine that knows a key: from antLayouts, or else because level 5 has it built in.
+func sparing(t *testing.T, key string) *fsmtest.Machine {
+	m := fsmtest.New(t)
+	if !strings.HasPrefix(key, "ant/") {
+		m.State = fsm.NewStateAt(fsm.LevelGuards)
+	}
+	return m.Set(fsm.KeyLayouts, antLayouts)
+}
+
+// Which keys hold a job changes with the level and the layouts, but not with a restore.
+func TestKeysOfJobsChange(t *testing.T) {
+	t.Parallel()
+	m := sparing(t, "arq:job:1")
+	m.Do(1, "SET", "arq:job:1", strings.Repeat("x", 1000), "EX", "100")
+	m.Do(1, "SET", "ant/1/job", strings.Repeat("x", 2000), "EX", "100")
+	lasts := func(when string, kilobytes int64) {
+		t.Helper()
+		for _, s := range []*fsm.State{m.State, fsmtest.Restored(t, m.State)} {
+			view := s.Freeze()
+			defer view.Release()
+			if view.Lasting()/1000 != kilobytes {
+				t.Errorf("%s, %d bytes cannot be evicted", when, view.Lasting())
+			}
+		}
+	}
+	lasts("at level 5", 1)
+	backup := fsmtest.Encoded(t, m.Set(fsm.KeyLayouts, fsm.Unset).State)
+	m.Set(fsm.KeyLayouts, antLayouts).Do(1, "TX|LEVEL", "6")
+	lasts("at level 6", 2)
+	if v := restoreOn(m, backup); v.IsError() {
+		t.Fatal(v.Str)
+	}
+	lasts("after a restore", 2)
+	m.Set(fsm.KeyLayouts, (&layout.Set{Jobs: []layout.Pattern{{Infix: "job"}}}).String())
+	lasts("with other layouts", 3)
+}
+
 // Some libraries give waiting jobs a deadline. Later results give way to those, and then producers are refused.
 func TestJobsWithDeadlinesStay(t *testing.T) {
 	t.Parallel()
 	for name, c := range policyLimits {
-		for _, format := range []string{"arq:job:%d", "celery-taskset-meta-%d.j", "app:celery-taskset-meta-%d.s", "huey.c.app.chord:%d", "huey.r.app.chord:%d:0", "streaq:q:task:previous:%d"} {
-			m := fsmtest.New(t).Set(c.setting, c.value).Set("maxmemory-policy", "volatile-ttl")
+		for _, format := range []string{"arq:job:%d", "celery-taskset-meta-%d.j", "app:celery-taskset-meta-%d.s", "huey.c.app.chord:%d", "huey.r.app.chord:%d:0", "streaq:q:task:previous:%d", "ant/%d/job"} {
+			m := sparing(t, format).Set(c.setting, c.value).Set("maxmemory-policy", "volatile-ttl")
 			m.Checks = false
 			for i := range 3000 {
 				m.Do(1, "SET", fmt.Sprint("result:", i), fsmtest.Value64, "EX", "90000")
@@ -207,16 +248,18 @@ func TestUnreachableLimitEvictsNothing(t *testing.T) {
 
 func TestNamedLocksAreSparedAmongShortResults(t *testing.T) {
 	t.Parallel()
-	m := fsmtest.New(t).Set("maxmemory", "1048576").Set("maxmemory-policy", "volatile-ttl")
-	m.Checks = false
-	held := []string{"EXISTS"}
-	for i := range 12000 {
-		if m.Do(1, "SET", fmt.Sprint("result:", i), fsmtest.Value64, "PX", strconv.Itoa(30_000+i)); i%300 == 0 {
-			held = append(held, fmt.Sprintf("bull:q:%d:lock", i))
-			m.Do(1, "SET", held[len(held)-1], "token", "PX", strconv.Itoa(30_000+i))
+	for _, format := range []string{"bull:q:%d:lock", "ant/%d/held"} {
+		m := sparing(t, format).Set("maxmemory", "1048576").Set("maxmemory-policy", "volatile-ttl")
+		m.Checks = false
+		held := []string{"EXISTS"}
+		for i := range 12000 {
+			if m.Do(1, "SET", fmt.Sprint("result:", i), fsmtest.Value64, "PX", strconv.Itoa(30_000+i)); i%300 == 0 {
+				held = append(held, fmt.Sprintf(format, i))
+				m.Do(1, "SET", held[len(held)-1], "token", "PX", strconv.Itoa(30_000+i))
+			}
 		}
-	}
-	if left := m.Do(1, held...).Int; int(left) != len(held)-1 || m.State.Evicted() < 6000 {
-		t.Errorf("%d locks are left after %d evictions", left, m.State.Evicted())
+		if left := m.Do(1, held...).Int; int(left) != len(held)-1 || m.State.Evicted() < 6000 {
+			t.Errorf("%d locks are left after %d evictions", left, m.State.Evicted())
+		}
 	}
 }

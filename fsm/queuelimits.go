@@ -5,6 +5,9 @@ import "github.com/trivetdb/trivet/fsm/internal/settings"
 // The settings with the limits of queues: that of CONFIG SET, and the leader's --queue-limits.
 const QueueLimits, QueueLimitsFlag = settings.QueueLimits, settings.QueueLimitsFlag
 
+// KeyLayouts is the setting with the leader's layout.Set.
+const KeyLayouts = settings.KeyLayouts
+
 // A QueueLimit bounds each of the queues that match a pattern.
 type QueueLimit = settings.QueueLimit
 

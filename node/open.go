@@ -20,6 +20,7 @@ import (
 	"github.com/trivetdb/trivet/node/internal/store"
 	"github.com/trivetdb/trivet/node/internal/telemetry"
 	"github.com/trivetdb/trivet/node/queues"
+	"github.com/trivetdb/trivet/node/queues/layouts"
 	"github.com/trivetdb/trivet/node/server"
 )
 
@@ -117,7 +118,7 @@ func (n *Node) openReplica() (err error) {
 		Tasks: n.tasks, Clock: n.clock, Events: &events{Server: n.front, catalog: n.catalog, external: n.external, users: n.users, actions: n.actions, metrics: n.metrics, log: c.Log, fail: n.fail},
 		Observer: n.auditor, Views: n.views, Compute: c.Host.Compute, Timing: replica.Timing(c.Timing), SkipEntries: c.SkipEntries,
 		SnapshotBytes: c.snapshotBytes(), MaxMemory: maxMemory, QueueLimits: fsm.FormatQueueLimits(fsm.ReadQueueLimits(c.QueueLimits)),
-		Memory: c.dataMemory(), DiskFull: n.disk.Full,
+		KeyLayouts: layouts.All().String(), Memory: c.dataMemory(), DiskFull: n.disk.Full,
 	}
 	recovery := membership.Recovery{
 		Token: c.Recover, Dir: n.dir, Peers: n.links.peers, Log: c.Log,

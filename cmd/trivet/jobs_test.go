@@ -167,16 +167,3 @@ func TestJobFlagsAreNotThoseOfServe(t *testing.T) {
 		})
 	}
 }
-
-func TestLimitWithASpaceSparesOtherQueues(t *testing.T) {
-	t.Parallel()
-	node := cluster.Start(t, 1).Nodes[0]
-	c := node.Client()
-	defer c.Close()
-	if err := c.RPush(t.Context(), "send-mail", "a").Err(); err != nil {
-		t.Fatal(err)
-	}
-	if _, errs, status := cluster.Run(t, "limit", "send mail", "--jobs", "1", "--addr", node.Redis); status != 1 || !strings.Contains(errs, "would also limit") {
-		t.Errorf("status %d: %s", status, errs)
-	}
-}

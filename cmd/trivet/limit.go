@@ -1,11 +1,12 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/spf13/cobra"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/trivetdb/trivet/cmd/trivet/internal/input"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/jobs"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/usage"
+	"github.com/trivetdb/trivet/fsm/layout"
 	"github.com/trivetdb/trivet/node/queues"
 )
 
@@ -21,11 +23,12 @@ func limitCommand() *cobra.Command {
 	c, format, change := &admin.Client{}, &display.Format{}, limitChange{}
 	cmd := &cobra.Command{
 		Use: "limit [QUEUE]", Short: "Limit a queue's waiting jobs, or list the limits",
-		Long: `Limit the waiting jobs of a queue, or of each queue that matches a pattern. At
-the limit its producers get the error QUEUEFULL, and clients on a worker's host
-at 125 % of it (for huey and arq, also only after 100 jobs per connection).
-Workers go on, and nothing stored is dropped. Limits apply in every database.
-Without QUEUE, list the limits; the first that matches a queue applies.`,
+		Long: `Limit the waiting jobs of one queue, or of each queue that matches a pattern. At
+the limit its producers get the error QUEUEFULL. Workers go on, and nothing
+stored is dropped. If no queue has that name, it is a pattern, which applies in
+every library and database. Without QUEUE, list the limits. Those of one queue
+are shown as @DB/KEY, and go before the others, of which the first that matches
+applies.`,
 		Example: "  trivet limit bull:mail --jobs 100000\n  trivet limit 'bull:*' --jobs 10000 --bytes 500mb\n  trivet limit bull:mail --remove",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -56,6 +59,9 @@ Without QUEUE, list the limits; the first that matches a queue applies.`,
 	addFormatFlag(cmd, format)
 	cmd.Flags().IntVar(&change.Jobs, "jobs", 0, "how many jobs may wait; 0 means any number (default: unchanged)")
 	cmd.Flags().StringVar(&change.size, "bytes", "", "their total `size`, such as 500mb; 0 means any (default: unchanged)")
+	cmd.Flags().IntVar(&change.target.DB, "db", 0, "the queue's database, if several have a queue of that name (default: any)")
+	cmd.Flags().StringVar(&change.target.Library, "library", "", "the queue's library, if several have a queue of that name (default: any)")
+	cmd.Flags().BoolVar(&change.everywhere, "everywhere", false, "take QUEUE for a pattern, even if a queue has that name (default false)")
 	cmd.Flags().BoolVar(&change.remove, "remove", false, "remove the limit (default false)")
 	return cmd
 }
@@ -70,15 +76,19 @@ func orAny(limit int, text string) string {
 // A limitChange is what the arguments of "trivet limit" ask for.
 type limitChange struct {
 	jobs.Limit
-	name   string // as it was typed
-	size   string
-	remove bool
+	target     jobs.Target
+	size       string
+	remove     bool
+	everywhere bool
+	narrows    bool  // --db or --library is given
+	notFound   error // why the name is taken for a pattern
 }
 
 func (c *limitChange) parse(cmd *cobra.Command, args []string) error {
 	sized := cmd.Flags().Changed("bytes")
 	sets := sized || cmd.Flags().Changed("jobs")
 	bytes, ok := input.Size(c.size)
+	c.narrows = cmd.Flags().Changed("db") || c.target.Library != ""
 	switch {
 	case len(args) == 0 && !sets && !c.remove:
 		return nil
@@ -86,39 +96,68 @@ func (c *limitChange) parse(cmd *cobra.Command, args []string) error {
 		return errors.New("name a queue or a pattern")
 	case sets == c.remove:
 		return errors.New("use --jobs or --bytes to set a limit, or else --remove")
+	case c.narrows && (c.everywhere || args[0] == queues.All):
+		return errors.New("a pattern applies in every library and database, so leave out --library and --db")
 	case sized && !ok || c.Jobs < 0:
 		return errors.New("--jobs takes 0 or more, and --bytes a size such as 500mb")
 	}
-	c.Bytes, c.name = int(bytes), args[0]
-	c.Pattern = spaces.ReplaceAllStringFunc(args[0], func(s string) string { return strings.Repeat("?", len(s)) })
+	c.Bytes, c.target.Name = int(bytes), args[0]
 	return nil
 }
 
-// spaces separate the rules of the setting, so a pattern cannot have any.
-var spaces = regexp.MustCompile(`[\s\v\x85\pZ]`)
+// find returns the one queue that the arguments name, or nil if the name is a pattern.
+func (c *limitChange) find(cmd *cobra.Command, s *jobs.Session) (*queues.Queue, error) {
+	t := c.target
+	if c.everywhere || layout.IsLimitName(t.Name) || t.Name == queues.All {
+		return nil, nil
+	}
+	named, _ := s.ListAll(cmd.Context(), t.Name, func(q queues.Queue) bool { // if it fails, so does the lookup
+		return q.Name == t.Name && q.Key != "" && (t.Library == "" || q.Library == t.Library) && (q.DB == t.DB || !cmd.Flags().Changed("db"))
+	})
+	if len(named) > 1 {
+		var places []string
+		for _, q := range named {
+			places = append(places, fmt.Sprintf("--library %s --db %d", q.Library, q.DB))
+		}
+		return nil, fmt.Errorf("several queues are called %q; add one of: %s; or --everywhere to limit each of them", t.Name, strings.Join(places, "; "))
+	}
+	if len(named) == 1 {
+		return &named[0], nil
+	}
+	q, err := s.Lookup(cmd.Context(), t)
+	if err == nil && q.Key != "" {
+		return &q, nil
+	}
+	if c.narrows {
+		return nil, cmp.Or(err, fmt.Errorf("no jobs wait in %q", t.Name))
+	}
+	c.notFound = err
+	return nil, nil
+}
 
 // apply makes the change, and returns the new limits.
 func (c *limitChange) apply(cmd *cobra.Command, s *jobs.Session, all []jobs.Limit) ([]jobs.Limit, error) {
-	same := func(l jobs.Limit) bool { return l.Pattern == c.Pattern }
-	if literal := strings.NewReplacer("[", `\[`, "]", `\]`, `\`, `\\`).Replace(c.Pattern); literal != c.Pattern && !slices.ContainsFunc(all, same) {
-		found, _ := s.List(cmd.Context(), queues.ListQuery{Search: c.Pattern}) // otherwise it is a pattern
-		if slices.ContainsFunc(found.Queues, func(q queues.Queue) bool { return q.Name == c.Pattern }) {
-			c.Pattern = literal
-		}
+	q, err := c.find(cmd, s)
+	c.Pattern = c.target.Name
+	if q != nil {
+		c.Pattern = layout.LimitName(q.DB, q.Key)
 	}
-	at := slices.IndexFunc(all, same)
-	if c.remove {
-		if at < 0 {
-			return nil, fmt.Errorf(`%q has no limit of its own; "trivet limit" lists them`, c.Pattern)
-		}
-		all, err := s.ChangeLimit(cmd.Context(), c.Pattern+"=")
-		if slices.ContainsFunc(all, same) {
-			err = fmt.Errorf("%q now has only the limit of --queue-limits or the chart; remove it there, or override it with --jobs 0 --bytes 0", c.Pattern)
-		}
-		return all, err
+	if c.remove && !c.narrows && indexOfLimit(all, c.Pattern) < 0 {
+		c.Pattern = c.target.Name
+	}
+	at := indexOfLimit(all, c.Pattern)
+	switch {
+	case c.remove && at >= 0 && (err == nil || !c.narrows):
+		return c.drop(cmd, s)
+	case err != nil:
+		return nil, err
+	case c.remove:
+		return nil, fmt.Errorf(`%q has no limit of its own; "trivet limit" lists them`, c.target.Name)
+	case strings.ContainsFunc(c.Pattern, unicode.IsSpace):
+		return nil, fmt.Errorf("%q would be a pattern, which cannot have a space; check the queue's name, or write ? for any character", c.Pattern)
 	}
 	if at < 0 { // it starts from the pattern that it overrides
-		at = slices.IndexFunc(all, func(l jobs.Limit) bool { return jobs.Covers(l, c.Pattern) })
+		at = slices.IndexFunc(all, func(l jobs.Limit) bool { return jobs.Covers(l, c.target.Name) || q != nil && jobs.CoversQueue(l, q) })
 	}
 	if at >= 0 && !cmd.Flags().Changed("jobs") {
 		c.Jobs = all[at].Jobs
@@ -126,55 +165,67 @@ func (c *limitChange) apply(cmd *cobra.Command, s *jobs.Session, all []jobs.Limi
 	if at >= 0 && c.size == "" {
 		c.Bytes = all[at].Bytes
 	}
-	if err := c.review(cmd, s); err != nil {
-		return nil, err
+	all, err = s.ChangeLimit(cmd.Context(), c.String())
+	if err == nil {
+		c.review(cmd, s, q)
 	}
-	return s.ChangeLimit(cmd.Context(), c.String())
+	return all, err
 }
 
-// covered returns the queues that the limit would apply to.
-func (c *limitChange) covered(cmd *cobra.Command, s *jobs.Session) ([]queues.Queue, error) {
-	matches := func(q queues.Queue) bool { return jobs.Covers(c.Limit, q.Name) || jobs.Covers(c.Limit, q.Key) }
-	literal := c.Pattern[:strings.IndexAny(c.Pattern+"*", `*?[\`)]
-	found, err := s.ListAll(cmd.Context(), literal, matches)
-	if err == nil && len(found) == 0 && literal != "" { // a search does not look at keys
-		return s.ListAll(cmd.Context(), "", matches)
-	}
-	return found, err
+func indexOfLimit(all []jobs.Limit, pattern string) int {
+	return slices.IndexFunc(all, func(l jobs.Limit) bool { return l.Pattern == pattern })
 }
 
-// review warns of a limit that may not do what the operator expects, or refuses it.
-func (c *limitChange) review(cmd *cobra.Command, s *jobs.Session) error {
-	out, wild := cmd.ErrOrStderr(), strings.Contains(c.Pattern, "*")
-	found, err := c.covered(cmd, s)
-	if spaces.MatchString(c.name) {
-		typed := jobs.Limit{Pattern: c.name}
-		for _, q := range found {
-			if !jobs.Covers(typed, q.Name) && !jobs.Covers(typed, q.Key) {
-				return fmt.Errorf("a limit cannot have a space, and %q would also limit %q; use that pattern to limit both", c.Pattern, q.Name)
-			}
-		}
-		fmt.Fprintf(out, "A limit cannot have a space, so this is %q, where ? matches any character.\n", c.Pattern)
+// drop removes the limit, and returns the others.
+func (c *limitChange) drop(cmd *cobra.Command, s *jobs.Session) ([]jobs.Limit, error) {
+	all, err := s.ChangeLimit(cmd.Context(), c.Pattern+"=")
+	if indexOfLimit(all, c.Pattern) >= 0 {
+		err = fmt.Errorf("%q now has only the limit of --queue-limits or the chart; remove it there, or override it with --jobs 0 --bytes 0", c.Pattern)
 	}
+	return all, err
+}
+
+// review says what the new limit applies to, and warns if it may not do what the operator expects. Q is nil for a pattern.
+func (c *limitChange) review(cmd *cobra.Command, s *jobs.Session, q *queues.Queue) {
+	out := cmd.ErrOrStderr()
+	var covered []queues.Queue
 	switch {
-	case err != nil:
-		fmt.Fprintf(out, "Cannot check which queues match %q: %s\n", c.Pattern, display.Escape(err.Error()))
-	case len(found) == 0:
-		fmt.Fprintf(out, "No queue matches %q yet. Check the name with \"trivet queues\".\n", c.Pattern)
-		if _, err := s.LookupState(cmd.Context(), jobs.Target{Name: c.name}, queues.Waiting); err != nil && !wild {
-			fmt.Fprintf(out, "(%s)\n", display.Escape(err.Error())) // it names similar queues
+	case q != nil:
+		covered = append(covered, *q)
+		fmt.Fprintf(out, "The limit applies only to the queue %q of %s in database %d.\n", q.Name, q.Library, q.DB)
+		now, err := s.Lookup(cmd.Context(), jobs.Target{DB: q.DB, Library: q.Library, Name: q.Name})
+		if err == nil && c.Jobs+c.Bytes > 0 && (now.Limit == nil || now.Limit.Pattern != c.Pattern) {
+			fmt.Fprintln(out, "It has no effect until the cluster is upgraded. Until then, use --everywhere.")
 		}
-	case !wild:
-		if l := found[0].Limit; l != nil && l.Pattern != c.Pattern && !strings.Contains(l.Pattern, "*") {
-			return fmt.Errorf("this queue has a limit under the name %q; change that one", l.Pattern)
-		}
+	case !layout.IsLimitName(c.Pattern):
+		covered = c.reviewPattern(cmd, s)
 	}
 	if c.size != "" && c.Bytes > 0 && c.Bytes < 10_000 {
 		fmt.Fprintf(out, "That is only %d bytes. For megabytes, add mb.\n", c.Bytes)
 	}
-	full := slices.DeleteFunc(found, func(q queues.Queue) bool { return q.Waiting == nil || *q.Waiting < int64(c.Jobs) })
+	full := slices.DeleteFunc(covered, func(q queues.Queue) bool { return q.Waiting == nil || *q.Waiting < int64(c.Jobs) })
 	if len(full) > 0 && c.Jobs > 0 {
 		fmt.Fprintf(out, "Queues that are already at this limit: %d, such as %q.\n", len(full), full[0].Name)
 	}
-	return nil
+}
+
+// reviewPattern returns the queues that the pattern matches.
+func (c *limitChange) reviewPattern(cmd *cobra.Command, s *jobs.Session) []queues.Queue {
+	out := cmd.ErrOrStderr()
+	fmt.Fprintf(out, "The limit applies to each queue that matches %q, in every library and database.\n", c.Pattern)
+	matches := func(q queues.Queue) bool { return jobs.CoversQueue(c.Limit, &q) }
+	literal := c.Pattern[:strings.IndexAny(c.Pattern+"*", `*?[\`)]
+	found, err := s.ListAll(cmd.Context(), literal, matches)
+	if err == nil && len(found) == 0 && literal != "" { // a search does not look at keys
+		found, err = s.ListAll(cmd.Context(), "", matches)
+	}
+	if err != nil {
+		fmt.Fprintf(out, "Cannot check which queues match %q: %s\n", c.Pattern, display.Escape(err.Error()))
+	} else if len(found) == 0 {
+		fmt.Fprintf(out, "No queue matches %q yet. Check the name with \"trivet queues\".\n", c.Pattern)
+		if c.notFound != nil && !strings.Contains(c.Pattern, "*") {
+			fmt.Fprintf(out, "(%s)\n", display.Escape(c.notFound.Error())) // it names similar queues
+		}
+	}
+	return found
 }

@@ -29,7 +29,7 @@ var basics = []string{"node/internal/codec", "node/internal/cold", "node/interna
 // arrows say what the packages may import of this module. A pattern that ends
 // with /... means what lies below.
 var arrows = append(machineArrows, []arrow{
-	{[]string{"cmd/trivet"}, []string{"cmd/trivet/...", "fsm/acl", "fsm/spec", "node", "node/..."}},
+	{[]string{"cmd/trivet"}, []string{"cmd/trivet/...", "fsm/acl", "fsm/layout", "fsm/spec", "node", "node/..."}},
 	{[]string{cli + "display", cli + "process", cli + "usage"}, nil},
 	{[]string{cli + "change"}, []string{cli + "display"}},
 	{[]string{cli + "input"}, []string{"node/textfile"}},
@@ -63,6 +63,7 @@ var arrows = append(machineArrows, []arrow{
 	{[]string{"node/internal/replica"}, slices.Concat(basics, []string{"node/internal/clock", "node/memory", "node/internal/waiting", "fsm", "fsm/acl", "fsm/cost", "fsm/spec", "fsm/value", "resp", "transport"})},
 	{[]string{"node/internal/replication"}, []string{"node/backup", "node/internal/pressure", "node/internal/psync", "node/internal/task", "node/internal/backend", "fsm", "fsm/rdb", "fsm/spec", "resp"}},
 	{[]string{"node/internal/sim"}, []string{"node", "node/...", "fsm", "resp", "test/raw"}}, // it runs whole nodes
+	{[]string{"node/queues/layouts"}, []string{"fsm", "fsm/layout"}},
 	{[]string{"node/queues"}, []string{"fsm/glob", "fsm/spec", "node/queues/internal/pickle", "resp"}},
 	{[]string{"node/internal/waiting"}, []string{"node/internal/codec", "node/internal/consensus/lead", "node/internal/task", "node/internal/tick", "fsm", "fsm/spec"}},
 	{[]string{front + "budget"}, []string{"fsm/cost", "resp"}},
@@ -80,7 +81,7 @@ var arrows = append(machineArrows, []arrow{
 	{[]string{"node/server/internal/delivery"}, []string{"node/internal/task", "fsm", "resp"}},
 	{[]string{"node/server/..."}, []string{"fsm", "fsm/acl", "fsm/cost", "fsm/num", "fsm/spec", "resp"}}, // what needs no session
 	{[]string{"node", "node/..."}, []string{"node/...", "transport", "fsm", "fsm/acl", "fsm/cost", "fsm/num", "fsm/spec", "resp"}},
-	{[]string{"fsm"}, []string{"fsm/acl", "fsm/internal/calc", "fsm/cost", "fsm/internal/geo", "fsm/glob", "fsm/internal/...", "fsm/internal/lua", "fsm/num", "fsm/rdb", "fsm/spec", "fsm/value", "resp"}},
+	{[]string{"fsm"}, []string{"fsm/acl", "fsm/internal/calc", "fsm/cost", "fsm/internal/geo", "fsm/glob", "fsm/layout", "fsm/internal/...", "fsm/internal/lua", "fsm/num", "fsm/rdb", "fsm/spec", "fsm/value", "resp"}},
 	{[]string{"fsm/spec"}, []string{"fsm/acl", "fsm/internal/level", "fsm/num", "resp"}},
 	{[]string{"fsm/internal/geo"}, []string{"fsm/internal/calc"}},
 	{[]string{"fsm/value"}, []string{"fsm/cost", "fsm/num", "resp"}}, // it knows no command
@@ -88,7 +89,7 @@ var arrows = append(machineArrows, []arrow{
 	{[]string{"fsm/internal/lua"}, []string{"fsm/internal/calc", "fsm/cost", "fsm/internal/lua/...", "resp"}},
 	{[]string{"fsm/internal/lua/cjson", "fsm/internal/lua/cmsgpack", "fsm/internal/lua/cstruct"}, []string{"fsm/cost", "fsm/internal/lua/native", "fsm/internal/lua/number"}},
 	{[]string{"fsm/internal/lua/native"}, []string{"fsm/cost", "fsm/internal/lua/number"}},
-	{[]string{"fsm/internal/calc", "fsm/cost", "fsm/glob", "fsm/internal/lua/number", "fsm/internal/lua/pattern", "fsm/num", "fsm/rdb"}, nil},
+	{[]string{"fsm/internal/calc", "fsm/cost", "fsm/glob", "fsm/layout", "fsm/internal/lua/number", "fsm/internal/lua/pattern", "fsm/num", "fsm/rdb"}, nil},
 	{[]string{"resp", "transport"}, nil},
 	{[]string{"test/..."}, []string{"cmd/...", "node", "node/...", "transport", "fsm", "fsm/...", "resp", "test/..."}},
 }...)

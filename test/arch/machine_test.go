@@ -22,7 +22,7 @@ func in(names ...string) (packages []string) {
 
 var (
 	// values know nothing of the state.
-	values = []string{"fsm/cost", "fsm/glob", "fsm/num", "fsm/value", "resp"}
+	values = []string{"fsm/cost", "fsm/glob", "fsm/layout", "fsm/num", "fsm/value", "resp"}
 	// core is what every command may use.
 	core = slices.Concat(values, []string{"fsm/rdb", "fsm/spec"}, in("errs", "exec", "keyspace", "level", "limits", "notify", "replication", "settings"))
 	// shared is what every family may use.
@@ -39,7 +39,8 @@ var machineArrows = []arrow{
 	{in("replication"), slices.Concat(values, []string{"fsm/acl"}, in("keyspace", "level", "notify"))},
 	{in("limits", "script/cache"), slices.Concat(values, []string{"fsm/internal/lua", "fsm/spec"}, in("errs", "keyspace", "level", "settings"))},
 	{in("quota"), slices.Concat(values, []string{"fsm/spec"}, in("keyspace", "limits", "settings"))},
-	{in("exec"), slices.Concat(core, []string{"fsm/acl", "fsm/internal/lua"}, in("quota", "script/cache"))},
+	{in("level5"), slices.Concat(values, []string{"fsm/spec"}, in("keyspace", "level", "limits", "quota", "settings"))},
+	{in("exec"), slices.Concat(core, []string{"fsm/acl", "fsm/internal/lua"}, in("level5", "quota", "script/cache"))},
 	{in("jobs", "commands/syntax"), core},
 	{in("expiry"), slices.Concat(core, in("jobs"))},
 	{in("commands/blocking", "commands/elements", "commands/payload"), slices.Concat(core, in("commands/syntax"))},

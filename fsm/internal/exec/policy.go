@@ -3,9 +3,10 @@ package exec
 import (
 	"container/heap"
 	"math"
-	"strings"
 
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/level5"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 )
@@ -18,9 +19,6 @@ const (
 	// maxEvictedPerEntry bounds the time and the undo log of an entry. The leader proposes more entries if need be.
 	maxEvictedPerEntry = 50_000
 )
-
-// lockSuffix ends the names of BullMQ's locks. They count as written last, since results may live no longer.
-const lockSuffix = ":lock"
 
 // A Policy deletes keys with a deadline when the data exceed maxmemory or the pinned limit, if the setting
 // maxmemory-policy allows that. It runs between requests, so none sees a key go. Get one from Store.Policy.
@@ -41,6 +39,15 @@ func (s *Store) Policy() Policy {
 	}
 	bytes, pinned := s.limits()
 	return Policy{s, min(bytes/marginShare, pinned/marginShare, maxMargin)}
+}
+
+// UpdateJobKeys tells the keyspace which keys the policy spares at the present level, and with the present settings.
+func (s *Store) UpdateJobKeys() {
+	if level.KeyLayouts.On(s.Level) {
+		s.Keys.SetJobKeys(settings.JobKeysOf(s.Settings))
+	} else {
+		s.Keys.SetJobKeys(level5.JobKeys)
+	}
 }
 
 // limits returns maxmemory and the pinned limit, or the greatest number for one that is not set.
@@ -119,7 +126,8 @@ func (p Policy) victims() (keys []keyspace.Key) {
 		}
 		o := s.Keys.DBs[db].Get([]byte(d.Key))
 		c := candidate{Key: keyspace.Key{DB: db, Name: d.Key}, rev: o.Rev, place: seen}
-		if c.bytes, c.pinned = o.Frees(); strings.HasSuffix(d.Key, lockSuffix) {
+		c.bytes, c.pinned = o.Frees()
+		if s.Keys.JobKeys.IsLock(d.Key) { // it counts as written last, since results may live no longer
 			c.rev = math.MaxUint64
 		}
 		unseen -= c.bytes

@@ -1,6 +1,9 @@
 package exec
 
 import (
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/level5"
 	"github.com/trivetdb/trivet/fsm/internal/quota"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/resp"
@@ -13,7 +16,14 @@ func (tx *Tx) Judged() bool {
 
 // Queues measures the queues of the selected database.
 func (tx *Tx) Queues() *quota.Gauge {
-	return &quota.Gauge{Rules: settings.QueueLimitsOf(tx.st.Settings), Keys: tx.Keys(), Now: tx.Now, Charge: tx.Charge}
+	g := &quota.Gauge{
+		Rules: settings.QueueLimitsOf(tx.st.Settings), Layouts: settings.LayoutsOf(tx.st.Settings), Find: quota.ByLayouts,
+		DB: tx.DB, Keys: tx.Keys(), Now: tx.Now, Charge: tx.Charge,
+	}
+	if !tx.Has(level.KeyLayouts) {
+		g.Find = level5.FindQueue
+	}
+	return g
 }
 
 // NoteActivity records a command that has just run, if requests are Judged.
@@ -21,8 +31,15 @@ func (tx *Tx) NoteActivity(c *Command, args [][]byte, reply *resp.Value) {
 	changes := tx.st.Keys.Changes()
 	tx.Activity.Add(changes, c.Row, args, reply)
 	if settings.QueueLimitsOf(tx.st.Settings) != nil && !tx.Worker && !tx.FromPrimary && quota.Adds(c.Row, args) {
-		if key, exceeds := tx.growth.Note(tx.Queues(), changes, tx.Neighbour); exceeds {
+		if key, exceeds := tx.noteGrowth(changes); exceeds {
 			tx.st.OverLimit.Add(tx.DB, key)
 		}
 	}
+}
+
+func (tx *Tx) noteGrowth(changes []keyspace.Change) (key string, exceeds bool) {
+	if !tx.Has(level.KeyLayouts) {
+		return level5.NoteGrowth(&tx.growth, tx.Queues(), changes, tx.Neighbour)
+	}
+	return tx.growth.Note(tx.Queues(), changes)
 }

@@ -91,6 +91,7 @@ func NewStore(at uint64) Store {
 		Keys:       keyspace.Empty(), Origins: map[uint64]LastBatch{},
 	}
 	s.Keys.Level = at
+	s.UpdateJobKeys()
 	return s
 }
 
@@ -117,6 +118,7 @@ func (s *Store) BeginEntry() {
 // EndEntry notes the size from which the limits of reads follow.
 func (s *Store) EndEntry() {
 	s.Keys.RaiseTo(s.Level)
+	s.UpdateJobKeys()
 	s.Entry.pinnedBefore = s.Keys.Pinned()
 }
 

@@ -6,6 +6,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/trivetdb/trivet/fsm/value"
+	"github.com/trivetdb/trivet/resp"
 )
 
 // In an image the packed keys of a database come before its other keys, as their records:
@@ -156,7 +157,7 @@ func (d *Loader) indexBlock(k *DB, p *pack, n uint64) (hash uint64, z sizes) {
 			k.unlisted++
 		}
 		k.usage.count(&r, 1)
-		z.add(new(r.sizes()))
+		z.add(d.into.exceptJob(new(r.sizes()), resp.Shared(r.name)))
 	}
 	if uint64(len(b.index)) != n {
 		d.Fail("block of %d keys", n)

@@ -52,7 +52,7 @@ func (s *Keyspace) Measure(resized func(db int, key string, change, length int))
 		now.weigh(u.object)
 		change.add(&now)
 		change.subtract(&u.before)
-		u.in.add(&change)
+		u.in.add(s.exceptJob(&change, u.object.Key))
 		length := u.object.Length()
 		s.count(u, &now, &change, length)
 		u.object.flags &^= dirty

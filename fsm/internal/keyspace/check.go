@@ -61,7 +61,7 @@ func (s *Keyspace) checkDB(k *DB) error {
 				listed++
 			}
 			sums.add(new(keySizes(len(o.Key))))
-			sums.add(new(o.sizes()))
+			sums.add(s.exceptJob(new(o.sizes()), o.Key))
 			if o.Due != nil {
 				due++
 			}

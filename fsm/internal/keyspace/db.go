@@ -156,7 +156,7 @@ func (s *Keyspace) Put(k *DB, key []byte, o *Object) (kept *Object, added bool) 
 		}
 		var size sizes
 		size.weigh(kept)
-		k.subtract(&size)
+		k.subtract(s.exceptJob(&size, kept.Key))
 		k.leave(kept)
 	}
 	var name string
@@ -188,7 +188,7 @@ func (s *Keyspace) Put(k *DB, key []byte, o *Object) (kept *Object, added bool) 
 	if kept.Kind <= Classic {
 		var size sizes
 		size.weigh(kept)
-		k.add(&size)
+		k.add(s.exceptJob(&size, name))
 		s.allocated, s.retained, s.written = s.allocated+size.Bytes, s.retained+size.pinned, s.written+size.storedString()
 		s.warmed(k, name, size.warm())
 	} else {
@@ -300,7 +300,7 @@ func (s *Keyspace) Drop(k *DB, key string, o *Object) {
 	hash := xxhash.Sum64(name)
 	s.writable(k, hash).remove(hash, name)
 	k.subtract(new(keySizes(len(key))))
-	k.subtract(new(o.sizes()))
+	k.subtract(s.exceptJob(new(o.sizes()), o.Key))
 	k.Size--
 }
 
@@ -375,7 +375,7 @@ func (s *Keyspace) SetDeadline(k *DB, key []byte, o *Object, at int64) {
 	if resized {
 		change.weigh(o)
 		change.subtract(&before)
-		k.add(&change)
+		k.add(s.exceptJob(&change, o.Key))
 		s.retained += max(change.pinned, 0)
 	}
 }

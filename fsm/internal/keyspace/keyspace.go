@@ -27,6 +27,7 @@ type Keyspace struct {
 	Level      uint64 // of the cluster
 	DBs        [AllDBs]DB
 	Tombstones tombstones // recently deleted keys
+	JobKeys    JobKeys    // see SetJobKeys
 
 	epoch   uint64 // counts freezes and savepoints: an older object may be shared with a frozen view or the undo log
 	viewed  uint64 // the epoch that the last freeze began
@@ -44,7 +45,7 @@ type Keyspace struct {
 
 // Empty returns an empty keyspace.
 func Empty() Keyspace {
-	s := Keyspace{epoch: 1, freezes: 1}
+	s := Keyspace{epoch: 1, freezes: 1, JobKeys: JobKeys{HoldsJob: never, IsLock: never}}
 	for db := JobsDB; db < AllDBs; db++ {
 		s.DBs[db] = newJobDB()
 	}
@@ -109,6 +110,9 @@ func (s *Keyspace) Replace(from *Keyspace) {
 	for db := range s.DBs {
 		s.DBs[db].Rev = s.Index
 	}
+	if from.JobKeys.ID != s.JobKeys.ID {
+		s.countVolatile()
+	}
 }
 
 // Exchange takes the keys of another keyspace in place of its own. Unlike Replace it is no write: it leaves the
@@ -119,6 +123,9 @@ func (s *Keyspace) Exchange(from *Keyspace) {
 		s.DBs[db] = from.DBs[db]
 		s.DBs[db].Rev = rev
 	}
+	if from.JobKeys.ID != s.JobKeys.ID {
+		s.countVolatile()
+	}
 }
 
 // A View is the keyspace at one index. It does not change while the keyspace does.
@@ -126,6 +133,7 @@ type View struct {
 	Index      uint64
 	DBs        [AllDBs]DB
 	level      uint64
+	jobKeys    JobKeys
 	memory     int // Evictor.Memory
 	segments   value.Directory
 	tombstones tombstones
@@ -135,7 +143,7 @@ type View struct {
 // Freeze returns a view. It copies only the lists of shards: the first write to a shard copies that.
 // The undo log must be empty.
 func (s *Keyspace) Freeze() View {
-	f := View{Index: s.Index, level: s.Level, memory: s.Eviction.Memory, segments: s.Eviction.directory()}
+	f := View{Index: s.Index, level: s.Level, jobKeys: s.JobKeys, memory: s.Eviction.Memory, segments: s.Eviction.directory()}
 	f.tombstones = tombstones{floor: s.Tombstones.floor, All: slices.Clone(s.Tombstones.All)}
 	for db := range s.DBs {
 		k := &s.DBs[db]
@@ -152,7 +160,7 @@ func (s *Keyspace) Freeze() View {
 
 // Keyspace returns the keys of the view, only for reading. They have no index of deadlines, which no read needs.
 func (f *View) Keyspace() Keyspace {
-	return Keyspace{Index: f.Index, Level: f.level, DBs: f.DBs, Tombstones: f.tombstones, Eviction: Evictor{Memory: f.memory}}
+	return Keyspace{Index: f.Index, Level: f.level, JobKeys: f.jobKeys, DBs: f.DBs, Tombstones: f.tombstones, Eviction: Evictor{Memory: f.memory}}
 }
 
 // Release lets go of the keys and of their cold data, even if the view itself stays reachable.

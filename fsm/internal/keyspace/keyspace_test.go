@@ -335,9 +335,10 @@ func TestLoaderLimits(t *testing.T) {
 func TestEarliestSkipsJobs(t *testing.T) {
 	const jobs = 100_000
 	s := Empty()
+	s.SetJobKeys(JobKeys{ID: "test", HoldsJob: func(name string) bool { return strings.HasPrefix(name, "job:") }})
 	s.Index, s.Level, s.Eviction = 1, 5, Evictor{Store: &memoryStore{}}
 	for i := range jobs {
-		s.Put(&s.DBs[0], fmt.Append(nil, "arq:job:", i), &Object{Str: "x", Due: DueAt(int64(1+i), "")})
+		s.Put(&s.DBs[0], fmt.Append(nil, "job:", i), &Object{Str: "x", Due: DueAt(int64(1+i), "")})
 	}
 	s.Put(&s.DBs[0], []byte("last"), &Object{Str: "x", Due: DueAt(2*jobs, "")})
 	for p := s.NewPass(false, nil); !s.Evict(p, 1<<20); {

@@ -13,7 +13,7 @@ import (
 type sizes struct {
 	Bytes    int // what maxmemory limits
 	pinned   int // heap that cannot be evicted
-	volatile int // the part of Bytes that is in keys with a deadline; see HoldsJob
+	volatile int // the part of Bytes that is in keys with a deadline; see exceptJob
 	spare    int // the part of pinned that packing saves, or has saved
 
 	other      int // heap that can be or is evicted, apart from long lists and streams
@@ -156,9 +156,8 @@ func (z *sizes) weighKey(name string, expires, packed bool) {
 		z.spare, z.loose, z.inline = 0, 0, 0
 	}
 	if expires {
-		if z.pinned += deadlineHeap; !HoldsJob(name) {
-			z.volatile = KeyOverhead + len(name) + z.Bytes
-		}
+		z.pinned += deadlineHeap
+		z.volatile = KeyOverhead + len(name) + z.Bytes
 	}
 	if z.spare > 0 && expires {
 		z.spare += deadlineHeap - packedDeadlineHeap

@@ -2,7 +2,6 @@ package keyspace
 
 import (
 	"iter"
-	"strings"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -10,18 +9,50 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-// HoldsJob reports whether a name is that of a key which a library gives a deadline unasked, although a job
-// depends on it. Such a key is not volatile, so no policy deletes it. Other names need a new level.
-func HoldsJob(name string) bool {
-	switch {
-	case strings.HasPrefix(name, "arq:job:"): // the payload
-		return true
-	case strings.HasPrefix(name, "huey."):
-		return strings.Contains(name, ".chord:")
-	case strings.HasPrefix(name, "streaq:"): // the arguments of a chain's next step
-		return strings.Contains(name, ":task:previous:")
+// JobKeys say which keys with a deadline belong to jobs. Those that hold a job are not volatile, so no policy deletes them.
+type JobKeys struct {
+	ID       string // equal only if the functions give the same answers
+	HoldsJob func(name string) bool
+	IsLock   func(name string) bool
+}
+
+func never(string) bool { return false }
+
+// SetJobKeys changes the JobKeys. If they differ, it visits all keys. No object may be dirty.
+func (s *Keyspace) SetJobKeys(j JobKeys) {
+	if j.ID == s.JobKeys.ID {
+		return
 	}
-	return len(name) > 2 && name[len(name)-2] == '.' && strings.Contains(name, "celery-taskset-meta-") // of a chord
+	before := s.JobKeys
+	s.Undo.OnUndo(func() { s.JobKeys = before })
+	s.JobKeys = j
+	s.countVolatile()
+}
+
+// exceptJob takes a key that holds a job out of the volatile bytes. Sizes that are added to a database or taken from it
+// need that, unless the key only changes its form in memory.
+func (s *Keyspace) exceptJob(z *sizes, name string) *sizes {
+	if z.volatile != 0 && s.JobKeys.HoldsJob(name) {
+		z.volatile = 0
+	}
+	return z
+}
+
+// countVolatile computes the volatile bytes anew.
+func (s *Keyspace) countVolatile() {
+	for db := range s.DBs {
+		k := &s.DBs[db]
+		k.volatile = 0
+		if k.Expiring() == 0 {
+			continue
+		}
+		for _, sh := range k.shards.used {
+			sh.all(func(o *Object) { k.volatile += s.exceptJob(new(o.sizes()), o.Key).volatile })
+		}
+		for r := range k.records {
+			k.volatile += s.exceptJob(new(r.sizes()), resp.Shared(r.name)).volatile
+		}
+	}
 }
 
 // Earliest yields the deadlines of volatile keys in the databases that SELECT reaches, in the order of time, key and
@@ -33,7 +64,7 @@ func (s *Keyspace) Earliest() iter.Seq2[int, *value.Deadline] {
 	}
 	return func(yield func(int, *value.Deadline) bool) {
 		for db, d := range value.Earliest(sets, s.nextVolatile) {
-			if !HoldsJob(d.Key) && !yield(db, d) {
+			if !s.JobKeys.HoldsJob(d.Key) && !yield(db, d) {
 				return
 			}
 		}
@@ -49,7 +80,7 @@ func (s *Keyspace) nextVolatile(db int, d *value.Deadline) *value.Deadline {
 		return nil
 	}
 	for i := p.liveDue(p.searchDue(p.due, d.At, key) + 1); i < len(p.due); i = p.liveDue(i + 1) {
-		if _, name := p.deadline(p.due[i]); !HoldsJob(resp.Shared(name)) {
+		if _, name := p.deadline(p.due[i]); !s.JobKeys.HoldsJob(resp.Shared(name)) {
 			return p.dueAt(i)
 		}
 	}

@@ -1,3 +1,3 @@
-// Package quota measures queues against their limits. It keeps no state: the data and the settings are all it needs.
-// Which senders may exceed a limit follows the rule for a full cluster, in package limits.
+// Package quota measures queues against their limits. It keeps no state and knows no key name: the data, the limits and the
+// layouts in the settings are all it needs. Who may exceed a limit is decided elsewhere.
 package quota

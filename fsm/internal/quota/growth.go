@@ -11,8 +11,8 @@ import (
 
 // A Growth is what a request has added to queues beyond their limits.
 type Growth struct {
-	added   int
-	refusal resp.Value
+	Jobs    int
+	Refusal resp.Value // the error for a producer, if there are Jobs
 }
 
 // Adds reports whether a command may add a new job. Others move jobs, or bring back whole keys.
@@ -23,45 +23,50 @@ func Adds(c *spec.Row, args [][]byte) bool {
 	return limits.Enqueues(c) || c.Role == spec.AddsScored || c.Name == "LINSERT"
 }
 
-// Note records the changes of a command that Adds. Neighbour says that it comes from a worker's host.
-// It returns a key that they take beyond its limit, if there is one.
-func (r *Growth) Note(g *Gauge, changes []keyspace.Change, neighbour bool) (key string, exceeds bool) {
+// Note records the changes of a command that Adds. It returns a key that they take beyond its limit, if there is one.
+func (r *Growth) Note(g *Gauge, changes []keyspace.Change) (key string, exceeds bool) {
 	for i := range changes {
 		_, before, now := changes[i].Lengths()
 		if now <= before || !changes[i].In(g.Keys) {
 			continue
 		}
-		u, _ := g.measure(changes[i].Key(), samples)
-		if r.added == 0 && u.Limit.Bytes > 0 && u.Refusal(neighbour).IsError() {
+		u := g.Sample(changes[i].Key())
+		if r.Jobs == 0 && u.exceedsBytes() {
 			u, _ = g.Measure(changes[i].Key())
 		}
-		if refusal := u.Refusal(neighbour); refusal.IsError() {
-			r.added, r.refusal = r.added+now-before, refusal
-			key, exceeds = changes[i].Key(), true
+		refusal := u.Refusal()
+		if !refusal.IsError() {
+			continue
 		}
+		beyond := now - before
+		if !u.exceedsBytes() {
+			beyond = min(beyond, u.Jobs-u.Limit.Jobs)
+		}
+		r.Jobs += beyond
+		r.Refusal = refusal
+		key, exceeds = changes[i].Key(), true
 	}
 	return key, exceeds
 }
 
 // Judge returns a limits.Rejection, unless the request has only put back what it took.
 func (r *Growth) Judge(a *limits.Activity) (why any) {
-	if r.added > a.Taken() {
-		why = limits.Rejection{Reply: r.refusal}
+	if r.Jobs > a.Taken() {
+		why = limits.Rejection{Reply: r.Refusal}
 	}
 	*r = Growth{}
 	return why
 }
 
+func (u Usage) exceedsBytes() bool { return u.Limit.Bytes > 0 && u.Bytes > u.Limit.Bytes }
+
 // Refusal returns an error if the usage exceeds the limit.
-func (u Usage) Refusal(neighbour bool) resp.Value {
-	exceeds := func(used, limit int) bool {
-		return limit > 0 && used > limit && (!neighbour || used > limit+limits.Loan(limit))
-	}
+func (u Usage) Refusal() resp.Value {
 	var limit string
 	switch {
-	case exceeds(u.Jobs, u.Limit.Jobs):
+	case u.Limit.Jobs > 0 && u.Jobs > u.Limit.Jobs:
 		limit = strconv.Itoa(u.Limit.Jobs) + " waiting jobs"
-	case exceeds(u.Bytes, u.Limit.Bytes):
+	case u.exceedsBytes():
 		limit = strconv.Itoa(u.Limit.Bytes) + " bytes of waiting jobs"
 	default:
 		return resp.Nil
@@ -73,5 +78,5 @@ func (u Usage) Refusal(neighbour bool) resp.Value {
 func (u Usage) Full() bool {
 	u.Bytes += u.Bytes / max(u.Jobs, 1)
 	u.Jobs++
-	return u.Refusal(false).IsError()
+	return u.Refusal().IsError()
 }

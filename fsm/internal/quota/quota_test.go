@@ -7,53 +7,67 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
+	"github.com/trivetdb/trivet/fsm/internal/quota"
+	"github.com/trivetdb/trivet/fsm/layout"
 )
 
-// A model counts each queue's jobs. Requests of all forms and senders must be refused exactly when it says so.
+// madeUp are the layouts of libraries that do not exist.
+var madeUp = (&layout.Set{Queues: []layout.Queue{
+	{Name: "$1.log", Keys: []string{"$1.log"}, Auxiliary: true},
+	{Name: "$1", Keys: []string{"ant/$1/now", "ant/$1/soon"}, Data: "ant/$1/job/$id"},
+	{Name: "$1:$2", Keys: []string{"$1+bee+$2"}, If: []layout.Condition{{Key: "$1+bees", Member: "$2"}}},
+	{Name: "$1", Keys: []string{"$1"}, Separators: []string{"~", "~~"}, If: []layout.Condition{{Key: "separators", Member: "$1$s"}}},
+}}).String()
+
+func machine(t *testing.T, limits string) *fsmtest.Machine {
+	return fsmtest.New(t).Set(fsm.KeyLayouts, madeUp).Set(fsm.QueueLimits, limits)
+}
+
+// A model counts each queue's jobs. Requests of all forms must be refused exactly when it says so.
 func TestAgainstModel(t *testing.T) {
+	const none = 1e9
 	queues := []struct {
-		limit int
-		keys  []string
+		db, limit int
+		keys      []string
 	}{
-		{8, []string{"bull:mail:wait", "bull:mail:paused"}}, {20, []string{"bull:other:wait"}}, {12, []string{"celery", "celery\x06\x163", "celery:9"}},
-		{16, []string{"shop:queue:low"}}, {1e9, []string{"free"}}, {1e9, []string{"bull:free:wait"}}, {1e9, []string{"bull:mail:1:logs"}},
-		{1e9, []string{"queue:celery"}},
+		{0, 8, []string{"ant/mail/now", "ant/mail/soon"}}, {1, 5, []string{"ant/mail/now", "ant/mail/soon"}}, {0, 8, []string{"mail"}},
+		{0, 20, []string{"ant/other/now"}}, {0, none, []string{"ant/free/now"}}, {0, none, []string{"ant/mail.log"}},
+		{0, 16, []string{"a+bee+b+bee+low"}}, {0, none, []string{"a+bee+b+bee+high"}},
+		{0, 12, []string{"cat", "cat~~3", "cat~~9"}}, {0, none, []string{"cat~3"}},
+		{0, 3, []string{"a *"}}, {0, none, []string{"a b"}}, {1, none, []string{"a *"}},
+		{0, none, []string{"mail:wait"}},
 	}
-	m := fsmtest.New(t).Set(fsm.QueueLimits, "bull:*=20 bull:mail=8 bull:free=0 free=1").Set(fsm.QueueLimits, "+ celery=12 shop:low=16 free=")
-	m.Do(0, "HSET", "bull:mail:1", "data", "{}")
-	m.Do(0, "SADD", "shop:queues", "low")
+	m := machine(t, fmt.Sprintf("ant/*=20 mail=8 free=0 cat=12 a+bee+b:*=16 %s=5 %s=3", layout.LimitName(1, "ant/mail/now"), layout.LimitName(0, "a *")))
+	m.Do(0, "SADD", "a+bee+b+bees", "low")
+	m.Do(0, "SADD", "separators", "cat~~")
 	random, counts, refusals := rand.New(rand.NewPCG(1, 2)), make([]int, len(queues)), 0
 	for step := range 3000 {
 		i, n := random.IntN(len(queues)), 1+random.IntN(4)
-		key, limit := queues[i].keys[random.IntN(len(queues[i].keys))], queues[i].limit
-		g := fsm.Group{Worker: random.IntN(8) == 0, Neighbour: random.IntN(3) == 0}
+		q := queues[i]
+		key := q.keys[random.IntN(len(q.keys))]
+		g := fsm.Group{Worker: random.IntN(8) == 0}
 		add := func(words ...string) { g.Add(fsm.Lookup(words[0]), fsmtest.Bulks(words...), nil) }
-		moves := false
-		switch random.IntN(7) {
+		switch random.IntN(5) {
 		case 0:
-			add(fsmtest.Join("LPUSH", key, fsmtest.Numbered(n))...)
+			add(append([]string{"LPUSH", key}, fsmtest.Numbered(n)...)...)
 		case 1:
 			add("EVAL", "for i = 1, ARGV[1] do redis.pcall('RPUSH', KEYS[1], i) end", "1", key, fmt.Sprint(n))
-		case 2, 3:
-			g.Atomic, moves = true, random.IntN(3) == 0
+		case 2:
+			g.Atomic = true
 			for _, job := range fsmtest.Numbered(n) {
-				if add("RPUSH", key, job); moves {
-					m.Do(0, "ZADD", "schedule", "1", job)
-					add("ZREM", "schedule", job)
-				}
+				add("RPUSH", key, job)
 			}
 		default:
-			counts[i] -= len(m.Do(0, "RPOP", key, fmt.Sprint(n)).Elems)
+			counts[i] -= len(m.Write(0, q.db, fsm.Lookup("RPOP"), fsmtest.Bulks("", key, fmt.Sprint(n)), nil).Elems)
 			continue
 		}
-		if g.Neighbour {
-			limit += limit / 4
-		}
 		m.Seq++
-		refused := strings.Contains(m.Entry(0, fsm.Batch{Origin: fsmtest.Origin, Seq: m.Seq, Body: g.Append(nil, 0)})[0].Replies[0].Str, "QUEUEFULL")
-		if refused != (counts[i]+n > limit && !g.Worker && !moves) {
-			t.Fatalf("step %d: %d jobs more in %q, which has %d of %d: refused %v", step, n, key, counts[i], limit, refused)
+		reply := m.Entry(0, fsm.Batch{Origin: fsmtest.Origin, Seq: m.Seq, Body: g.Append(nil, q.db)})[0].Replies[0]
+		refused := strings.Contains(reply.Str, "QUEUEFULL")
+		if refused != (counts[i]+n > q.limit && !g.Worker) {
+			t.Fatalf("step %d: %d jobs more in %q of database %d, which has %d of %d: refused %v", step, n, key, q.db, counts[i], q.limit, refused)
 		}
 		if refused {
 			refusals++
@@ -69,58 +83,46 @@ func TestAgainstModel(t *testing.T) {
 	}
 }
 
-func TestPatternTellsQueuesFromCompanions(t *testing.T) {
-	m := fsmtest.New(t).Set(fsm.QueueLimits, "*=2")
-	m.Do(0, "INCR", "bull:mail:id")
-	m.Do(0, "RPUSH", "app_queues:mail", "job")
-	limited := map[string]bool{"bull:mail:events": false, "bull:mail:active": false, "app_queues:mail:notify": false}
-	for _, prefix := range []string{"", "shop:", "queues:", "app_queues:"} {
-		for _, name := range []string{"events", "notify", "active", "logs", "intermediate"} {
-			limited[prefix+name] = true
-		}
-	}
-	for key, want := range limited {
-		if v := m.Do(0, "RPUSH", key, "a", "b", "c"); v.IsError() != want {
+func TestOnlyNamedSortedSetsAreQueues(t *testing.T) {
+	m := machine(t, "*=1 named=1")
+	for key, limited := range map[string]bool{"named": true, "other": false} {
+		if v := m.Do(0, "ZADD", key, "1", "a", "2", "b"); v.IsError() != limited {
 			t.Errorf("%s: %v", key, v)
 		}
 	}
 }
 
-func TestPrioritiesAddUpUnderAnySeparator(t *testing.T) {
-	for _, separator := range []string{":", "::", "-", "_", "__", ".", "|"} {
-		for _, prefix := range []string{"", "shop:", "{shop}"} {
-			for _, rule := range []string{"*", prefix + "mail"} {
-				m, queue := fsmtest.New(t).Set(fsm.QueueLimits, rule+"=2"), prefix+"mail"
-				m.Do(0, "SADD", prefix+"_kombu.binding.mail", "mail"+separator+separator+"mail")
-				for i, key := range []string{queue + "/1", queue, queue + separator + "3", queue + separator + "9", queue} {
-					if v := m.Do(0, "LPUSH", key, "job"); v.IsError() != (i > 2) {
-						t.Errorf("%s under the rule %s: %v", key, rule, v)
-					}
-				}
-			}
+func TestGrowthCountsJobsBeyondLimit(t *testing.T) {
+	m := machine(t, "q=3")
+	m.Do(0, "RPUSH", "q", "a")
+	tx, growth := fsmtest.TxOn(m.State, cost.New(cost.Limit)), quota.Growth{}
+	tx.Write = true
+	for _, c := range []struct{ pushed, beyond int }{{1, 0}, {4, 3}, {2, 5}} {
+		fsm.Lookup("RPUSH").Run(tx, fsmtest.Bulks(fsmtest.Join("RPUSH", "q", fsmtest.Numbered(c.pushed))...))
+		growth.Note(tx.Queues(), tx.Keyspace().Changes())
+		fsmtest.StoreOf(m.State).Measure()
+		if growth.Jobs != c.beyond {
+			t.Fatalf("%d jobs are beyond the limit, want %d", growth.Jobs, c.beyond)
 		}
 	}
 }
 
-func TestBytesIncludeData(t *testing.T) {
-	for _, script := range []string{
-		"redis.call('LPUSH', 'q', ARGV[2])",
-		"redis.call('XADD', 'q', '*', 'data', ARGV[2])",
-		"redis.call('HSET', 'q:' .. ARGV[1], 'data', ARGV[2]) redis.call('LPUSH', 'q:wait', ARGV[1])",
-		"redis.call('HSET', 'q:' .. ARGV[1], 'data', ARGV[2]) redis.call('ZADD', 'q:prioritized', 1, ARGV[1])",
-		"redis.call('RPUSH', 'rq:queue:q', ARGV[1]) redis.call('HSET', 'rq:job:' .. ARGV[1], 'data', ARGV[2])",
-		"redis.call('HSET', 'dramatiq:q.msgs', ARGV[1], ARGV[2]) redis.call('RPUSH', 'dramatiq:q', ARGV[1])",
-	} {
-		m, random, bytes := fsmtest.New(t).Set(fsm.QueueLimits, "q=0/2m"), rand.New(rand.NewPCG(1, 2)), 0
-		for i := range 1000 {
-			data := strings.Repeat("j", 5000+random.IntN(10_000))
-			if m.Do(0, "EVAL", script, "0", fmt.Sprint(i), data).IsError() {
-				break
+// A few large jobs among small ones must not close a queue far below its limit.
+func TestByteLimitWithMixedSizes(t *testing.T) {
+	const limit, large = 4 << 20, 100_000
+	for _, every := range []int{1, 7, 33, 64, 100} {
+		m, stored := machine(t, fmt.Sprint("*=0/", limit)), 0
+		m.Checks = false
+		for i := 1; stored < 2*limit && !m.Do(0, "RPUSH", "ant/a/now", fmt.Sprint(i)).IsError(); i++ {
+			size := 1
+			if i%every == 0 {
+				size = large
 			}
-			bytes += len(data)
+			m.Do(0, "HSET", fmt.Sprint("ant/a/job/", i+1), "data", strings.Repeat("x", size))
+			stored += size
 		}
-		if bytes < 1.7e6 || bytes > 2.3e6 {
-			t.Errorf("%s: %d bytes were accepted", script, bytes)
+		if stored < limit/2 || stored >= 2*limit {
+			t.Errorf("with one large job in %d, the queue took %d bytes", every, stored)
 		}
 	}
 }

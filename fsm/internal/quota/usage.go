@@ -1,13 +1,11 @@
 package quota
 
 import (
-	"slices"
-	"strings"
-
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/glob"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
+	"github.com/trivetdb/trivet/fsm/layout"
 	"github.com/trivetdb/trivet/fsm/value"
 )
 
@@ -29,7 +27,12 @@ type Usage struct {
 
 // A Gauge measures the queues of a database.
 type Gauge struct {
-	Rules  []settings.QueueLimit
+	Rules   []settings.QueueLimit
+	Layouts []layout.Queue
+	// Find returns a key's queue and its limit, which is zero if there is none.
+	Find func(g *Gauge, key string) (Queue, settings.QueueLimit)
+
+	DB     int
 	Keys   *keyspace.DB
 	Now    int64
 	Charge func(steps int)
@@ -38,92 +41,48 @@ type Gauge struct {
 // Measure returns the usage of the queue that has a key, and false if that has no limit.
 func (g *Gauge) Measure(key string) (Usage, bool) { return g.measure(key, fineSamples) }
 
+// Sample is Measure with a rougher estimate of the bytes.
+func (g *Gauge) Sample(key string) Usage {
+	u, _ := g.measure(key, samples)
+	return u
+}
+
 func (g *Gauge) measure(key string, sampled int) (u Usage, limited bool) {
-	q, rule := g.find(key)
+	if len(key) > settings.MaxQueueName {
+		return u, false
+	}
+	q, rule := g.Find(g, key)
 	if rule.Jobs == 0 && rule.Bytes == 0 {
 		return u, false
 	}
-	u.Limit, u.Name = rule, q.name
-	for _, key := range q.keys {
-		if o := g.get(key); o != nil {
+	u.Limit, u.Name = rule, q.Name
+	for _, key := range q.Keys {
+		if o := g.Get(key); o != nil {
 			g.add(&u, &q, o, sampled)
 		}
 	}
-	if rule.Bytes > 0 && q.hash != "" {
-		if o := g.get(q.hash); o != nil && o.Kind == keyspace.Hash {
+	if rule.Bytes > 0 && q.Hash != "" {
+		if o := g.Get(q.Hash); o != nil && o.Kind == keyspace.Hash {
 			u.Bytes += part(o, u.Jobs)
 		}
 	}
 	return u, true
 }
 
-// find returns a key's queue and its rule. Keys that could be anything else are only taken for queues if a rule names them.
-func (g *Gauge) find(key string) (q queue, rule settings.QueueLimit) {
-	if len(key) > settings.MaxQueueName {
-		return q, rule
-	}
-	key = g.firstList(key)
-	q = g.queueOf(key)
-	plain, first := q.name == q.keys[0], withoutPriority(key, ":")
-	companion := plain && g.isCompanion(key)
-	at := slices.IndexFunc(g.Rules, func(l settings.QueueLimit) bool {
-		return !(l.Wild && companion) && (g.matches(l, q.name) || !plain && g.matches(l, q.keys[0]))
-	})
-	if (at < 0 || g.Rules[at].Wild) && plain && first != key {
-		if named := slices.IndexFunc(g.Rules, func(l settings.QueueLimit) bool { return l.Pattern == first }); named >= 0 {
-			at, q = named, g.queueOf(first)
-		}
-	}
-	if at < 0 || strings.HasSuffix(key, ".DQ") || strings.HasPrefix(key, "rq:results:") {
-		return q, rule
-	}
-	if rule = g.Rules[at]; !plain {
-		return q, rule
-	}
-	q.addPriorities(kombuSeparator)
-	if separator := g.separator(q.name); separator != "" {
-		q.addPriorities(separator)
-	} else if !rule.Wild {
-		if o := g.get(q.name); o != nil && o.Kind == keyspace.ZSet {
-			return arq(q.name), rule
-		}
-		q.addPriorities(":")
-	}
-	return q, rule
-}
-
-// isCompanion reports whether a library keeps a list or stream beside a queue. The name cannot tell: a queue may be called "events".
-func (g *Gauge) isCompanion(key string) bool {
-	owner := key[:max(strings.LastIndexByte(key, ':'), 0)]
-	switch key[len(owner):] {
-	case ":notify": // Laravel pushes the job first
-		return strings.Contains(owner, "queues:") && g.get(owner) != nil
-	case ":events", ":active":
-		return g.get(owner+":id") != nil || g.get(owner+":meta") != nil
-	case ":logs":
-		job := g.get(owner)
-		return job != nil && job.Kind == keyspace.Hash
-	}
-	return strings.HasSuffix(key, ".pidbox")
-}
-
-func (g *Gauge) matches(l settings.QueueLimit, name string) bool {
+// Matches reports whether a limit's pattern matches a name.
+func (g *Gauge) Matches(l settings.QueueLimit, name string) bool {
 	ok, steps := glob.Count(l.Pattern, name, maxMatch)
 	g.Charge(1 + steps)
 	return ok || l.Pattern == name
 }
 
-func (g *Gauge) get(key string) *keyspace.Object {
+// Get returns the object of a key that has not expired, or nil.
+func (g *Gauge) Get(key string) *keyspace.Object {
 	g.Charge(cost.Lookup + cost.Read(len(key)))
 	if o := g.Keys.Get([]byte(key)); o != nil && !o.Expired(g.Now) {
 		return o
 	}
 	return nil
-}
-
-func (g *Gauge) isMember(set, member string) bool {
-	o := g.get(set)
-	return o != nil && o.Kind == keyspace.Set && o.Value().(*value.Set).Has(member)
 }
 
 // part returns the bytes of so many of a container's elements.
@@ -134,14 +93,14 @@ func part(o *keyspace.Object, n int) int {
 	return o.Bytes() / o.Length() * n
 }
 
-func (g *Gauge) add(u *Usage, q *queue, o *keyspace.Object, sampled int) {
+func (g *Gauge) add(u *Usage, q *Queue, o *keyspace.Object, sampled int) {
 	var jobs int
 	switch {
 	case o.Kind == keyspace.Stream:
 		jobs = g.unread(o.Value().(*value.Stream))
-	case o.Kind == keyspace.List, o.Kind == keyspace.ZSet && q.sorted:
-		if jobs = o.Length(); q.apart && u.Limit.Bytes > 0 {
-			u.Bytes += g.estimate(o, q.prefix, sampled)
+	case o.Kind == keyspace.List, o.Kind == keyspace.ZSet && q.Sorted:
+		if jobs = o.Length(); q.Apart && u.Limit.Bytes > 0 {
+			u.Bytes += g.estimate(o, q.Prefix, sampled)
 		}
 	}
 	if jobs > 0 {
@@ -186,7 +145,7 @@ func (g *Gauge) estimate(o *keyspace.Object, prefix string, sampled int) int {
 		} else {
 			id = ids.(*value.SortedSet).At(at).Member
 		}
-		if job := g.get(prefix + id); job != nil {
+		if job := g.Get(prefix + id); job != nil {
 			sum, largest = sum+job.Bytes(), max(largest, job.Bytes())
 		}
 	}

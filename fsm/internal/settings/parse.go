@@ -76,6 +76,9 @@ func LevelOf(name, value string) uint64 {
 	if (name == SentinelName || name == SentinelSaved) && value != Unset {
 		return level.SentinelGroups.Level()
 	}
+	if name == QueueLimits && slices.ContainsFunc(ReadQueueLimits(value), func(l QueueLimit) bool { return l.Single }) {
+		return level.KeyLayouts.Level()
+	}
 	if name == QueueLimits && value != Unset {
 		return level.QueueLimits.Level()
 	}

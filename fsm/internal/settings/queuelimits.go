@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/trivetdb/trivet/fsm/layout"
 )
 
 // The settings with the limits of queues, from level 5 on: that of CONFIG SET, and the leader's flag. The first has
@@ -29,6 +31,7 @@ type QueueLimit struct {
 	Pattern     string
 	Jobs, Bytes int
 	Wild        bool // the pattern has a star
+	Single      bool // the pattern is a layout.LimitName, which has that meaning from level 6 on
 }
 
 func (l QueueLimit) String() string {
@@ -43,7 +46,7 @@ func parseQueueLimit(word string) (l QueueLimit, removes bool, _ error) {
 	if at < 1 || at > MaxQueueName {
 		return l, false, fmt.Errorf("%.80q is not QUEUE=JOBS or QUEUE=JOBS/SIZE, with a name of up to %d bytes", word, MaxQueueName)
 	}
-	l = QueueLimit{Pattern: word[:at], Wild: strings.Contains(word[:at], "*")}
+	l = QueueLimit{Pattern: word[:at], Wild: strings.Contains(word[:at], "*"), Single: layout.IsLimitName(word[:at])}
 	if at == len(word)-1 {
 		return l, true, nil
 	}

@@ -56,10 +56,11 @@ type Settings struct {
 	evicts   bool             // Policy is VolatileTTL
 	workers  map[string]int64 // see WorkerHosts
 	queues   []QueueLimit
+	layouts  layouts
 }
 
 // None are the settings with nothing set.
-var None = &Settings{work: workLimitsOf(nil)}
+var None = &Settings{work: workLimitsOf(nil), layouts: readLayouts("")}
 
 // Limits of the lengths of logs that a node keeps in memory. Older versions accepted larger
 // values, which count as these.
@@ -122,6 +123,7 @@ func newSettings(values map[string]string) *Settings {
 	s.evicts = values[Policy] == VolatileTTL
 	s.workers = readWorkers(values[WorkerHosts])
 	s.queues = ReadQueueLimits(values[QueueLimitsFlag] + " " + values[QueueLimits])
+	s.layouts = readLayouts(values[KeyLayouts])
 	s.notify, _ = notify.Parse(values["notify-keyspace-events"])
 	s.drops, _ = readDropped(values["undelivered-pops"])
 	return s

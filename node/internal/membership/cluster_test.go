@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"math"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -199,12 +198,12 @@ func (n *fakeNode) Do(_ context.Context, name string, words ...string) (resp.Val
 			return err
 		})
 	}
-	level, err := strconv.ParseUint(words[0], 10, 64)
-	if err != nil || name != "TX|LEVEL" {
-		return resp.Nil, fmt.Errorf("%s %v", name, words)
-	}
+	return resp.Nil, fmt.Errorf("%s %v", name, words)
+}
+
+func (n *fakeNode) RaiseLevel(_ context.Context, level uint64) error {
 	n.w.change(func() { n.w.level = level })
-	return resp.OK, nil
+	return nil
 }
 
 func (n *fakeNode) Adopt(cluster, coordinator string) error {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 
 	"github.com/trivetdb/trivet/fsm"
 )
@@ -48,7 +47,7 @@ func (m *Membership) raiseLevel(ctx context.Context) {
 	if fsm.FeatureWorkLimits.On(next) { // so that the first request at that level has its limit
 		m.proposeMemory(ctx)
 	}
-	if _, err := m.cfg.Replica.Do(ctx, "TX|LEVEL", strconv.FormatUint(next, 10)); err != nil {
+	if err := m.cfg.Replica.RaiseLevel(ctx, next); err != nil {
 		m.cfg.Log.Warn("cannot raise the cluster's level yet; trying again", "level", next, "err", err)
 		return
 	}

@@ -41,6 +41,7 @@ type Group interface {
 // A Replica is a replica.Replica.
 type Replica interface {
 	Level() uint64
+	RaiseLevel(ctx context.Context, level uint64) error
 	Applied() uint64
 	Current() bool
 	Settings() *fsm.Settings

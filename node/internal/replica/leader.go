@@ -64,6 +64,17 @@ func (r *Replica) dueBy(t int64) (due bool) {
 	return due
 }
 
+// RaiseLevel raises the cluster's level. The layouts of keys go with it, so that limits and eviction never lack them.
+func (r *Replica) RaiseLevel(ctx context.Context, level uint64) error {
+	var g fsm.Group
+	if fsm.FeatureKeyLayouts.On(level) && r.cfg.KeyLayouts != "" {
+		g.Add(fsm.Lookup("SETTINGS|SET"), [][]byte{nil, []byte(fsm.KeyLayouts), []byte(r.cfg.KeyLayouts)}, nil)
+	}
+	g.Add(fsm.Lookup("TX|LEVEL"), [][]byte{nil, strconv.AppendUint(nil, level, 10)}, nil)
+	_, _, err := r.Write(ctx, 0, &g)
+	return err
+}
+
 // proposeFlags has the leader put its limits into the log if the state has others, so
 // that all nodes refuse the same commands. A limit from CONFIG SET takes precedence.
 func (r *Replica) proposeFlags(ctx context.Context) {
@@ -71,6 +82,9 @@ func (r *Replica) proposeFlags(ctx context.Context) {
 		r.proposeFlag(ctx, fsm.MemoryFlag, strconv.FormatUint(r.cfg.MaxMemory, 10), "0")
 		if r.machine.Level() >= fsm.SettingLevel(fsm.QueueLimits, "") {
 			r.proposeFlag(ctx, fsm.QueueLimitsFlag, r.cfg.QueueLimits, "")
+		}
+		if fsm.FeatureKeyLayouts.On(r.machine.Level()) {
+			r.proposeFlag(ctx, fsm.KeyLayouts, r.cfg.KeyLayouts, "")
 		}
 	}
 }

@@ -35,6 +35,7 @@ type Config struct {
 	SnapshotBytes int64  // of log, after which a snapshot is due at the earliest
 	MaxMemory     uint64 // the limit that this node proposes as leader; 0 for none
 	QueueLimits   string // likewise
+	KeyLayouts    string // likewise; see layout.Set
 	Memory        int64  // of this node, in bytes; what does not fit into a share of it is evicted
 
 	DiskFull func() bool // whether the disk counts as full; see store.Dir.Full

@@ -6,6 +6,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/glob"
+	"github.com/trivetdb/trivet/node/queues"
 )
 
 // A Limit bounds each of the queues that match a pattern.
@@ -17,6 +18,9 @@ func Covers(l Limit, name string) bool {
 	ok, _ := glob.Count(l.Pattern, name, maxSteps)
 	return ok
 }
+
+// CoversQueue reports whether a limit's pattern matches the name or the key of a queue.
+func CoversQueue(l Limit, q *queues.Queue) bool { return Covers(l, q.Name) || Covers(l, q.Key) }
 
 // Limits returns the limits of queues, in the order of their precedence.
 func (s *Session) Limits(ctx context.Context) ([]fsm.QueueLimit, error) {
