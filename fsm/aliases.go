@@ -32,6 +32,9 @@ const MemoryFlag = settings.MemoryFlag
 // NodeMemory is the setting with the memory of the cluster's smallest member, in bytes.
 const NodeMemory = settings.NodeMemory
 
+// WorkerUsers is the setting that names the users of workers.
+const WorkerUsers = settings.WorkerUsers
+
 // WorkerMemory is how long a host counts as a worker's after it was last seen as one, in milliseconds.
 const WorkerMemory = settings.WorkerMemory
 

@@ -267,7 +267,7 @@ func (s *State) applyGroups(a *applying, b *Batch) (replies []resp.Value, err er
 			return replies, nil
 		}
 		tx.DB, tx.WorkLimit, tx.Skip, tx.Woken, tx.Admitted = head.db, head.workLimit, false, false, false
-		tx.Worker, tx.Borrows, tx.Starts, tx.Neighbour = head.worker, head.borrows, head.starts, head.neighbour
+		tx.Permit = head.Permit
 		tx.Terms = exec.Terms{Waits: head.waits, Brief: head.brief, Single: head.atomic || n <= 2} // with TX|WOKEN
 		if more := int(min(n, uint64(len(d.b)))); more > cap(replies)-len(replies) {
 			replies = slices.Grow(replies, max(more, likelyCommands(len(replies), len(b.Body)-len(d.b), len(d.b))))
@@ -305,10 +305,8 @@ func (s *State) applyEach(a *applying, tx *Tx, d *decoder, n uint64, replies []r
 		if err := s.applyAlone(a, tx, d, &replies[len(replies)-1]); err != nil {
 			return nil, false, err
 		}
-		if last := &replies[len(replies)-1]; last.Kind == resp.Error && (tx.Terms.Waits || tx.Terms.Brief) {
-			if _, ok := Postponed(*last); ok {
-				return postponeRest(d, n-1, replies), true, d.err
-			}
+		if last := &replies[len(replies)-1]; last.Kind == resp.Error && endsGroup(tx, *last) {
+			return postponeRest(d, n-1, replies), true, d.err
 		}
 	}
 	return replies, true, d.err
@@ -334,13 +332,12 @@ func (s *State) applyAlone(a *applying, tx *Tx, d *decoder, reply *resp.Value) e
 		return err
 	}
 	if b := a.begin(); b != nil {
-		*reply = s.endedAlone(a, c, b.why)
+		*reply = tx.Permit.Explain(b.why, s.endedAlone(a, c, b.why))
 		return nil
 	}
 	if tx.Judged() {
-		judged := tx.Borrows || tx.Worker && tx.Has(level.PinnedGrowth) && limits.Enqueues(c.Row) // by its effect
-		if tx.Short() && !tx.Skip && !judged && s.store.Shortage.TurnsAway(c.Row, s.argv, tx.Worker) {
-			*reply = s.store.Shortage.Refusal(s.store.Gauges())
+		if why := tx.Screen(c, s.argv); why != nil {
+			*reply = tx.Permit.Explain(why, s.ended(c, why))
 			return nil
 		}
 		tx.BeginActivity(c.Flags&spec.DenyOOM != 0)
@@ -376,7 +373,7 @@ func (s *State) applyAlone(a *applying, tx *Tx, d *decoder, reply *resp.Value) e
 	}
 	s.store.DropOutbox(before)
 	tx.DB, tx.Skip, tx.Woken, tx.Admitted, tx.Terms = db, skip, woken, admitted, terms
-	*reply = s.endedAlone(a, c, why)
+	*reply = tx.Permit.Explain(why, s.endedAlone(a, c, why))
 	return nil
 }
 
@@ -400,7 +397,7 @@ func (s *State) endedAlone(a *applying, c *Command, why any) resp.Value {
 func (s *State) applyAtomic(a *applying, tx *Tx, d *decoder, n uint64) (replies []resp.Value, err error) {
 	all := *d
 	if b := a.begin(); b != nil {
-		return s.aborted(a, d, n, b.command, b.why)
+		return s.aborted(a, tx, d, n, b.command, b.why)
 	}
 	tx.BeginWrite(a.written, a.replied)
 	defer func() { a.add(usageOf(tx)) }()
@@ -440,7 +437,7 @@ func (s *State) applyAtomic(a *applying, tx *Tx, d *decoder, n uint64) (replies 
 			s.store.Rollback(&start)
 			s.store.DropOutbox(start.Mark)
 			*d = all
-			return s.aborted(a, d, n, c, why)
+			return s.aborted(a, tx, d, n, c, why)
 		}
 	}
 	s.store.Recorder.Seal(effects)
@@ -449,8 +446,8 @@ func (s *State) applyAtomic(a *applying, tx *Tx, d *decoder, n uint64) (replies 
 
 // aborted returns the replies to the n commands of a transaction that c ended, and that was rolled
 // back. It reads them all from d.
-func (s *State) aborted(a *applying, d *decoder, n uint64, c *Command, why any) ([]resp.Value, error) {
-	v := resp.Err(ExecAbort + s.ended(c, why).Str)
+func (s *State) aborted(a *applying, tx *Tx, d *decoder, n uint64, c *Command, why any) ([]resp.Value, error) {
+	v := resp.Err(ExecAbort + tx.Permit.Explain(why, s.ended(c, why)).Str)
 	keeper := script.NewKeeper(&s.store)
 	for left := n; left > 0 && d.err == nil; left-- {
 		s.arguments(d)

@@ -107,7 +107,7 @@ func TestRestoreOnFullDisk(t *testing.T) {
 	if v := restoreOn(target, fsmtest.Encoded(t, source.State)); v.IsError() {
 		t.Fatal(v)
 	}
-	if h := target.State.Hold(); !h.DiskFull || h.DiskGrown != 0 || h.Stops {
+	if h := target.State.Hold().Reserve; h.Size == 0 || h.Used != 0 {
 		t.Errorf("%+v", h)
 	}
 }

@@ -3,6 +3,7 @@ package fsm
 import (
 	"math"
 
+	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -139,13 +140,23 @@ func (s *State) Footprint() Footprint {
 	}
 }
 
-// A Hold says how far a full cluster is beyond the line at which workers should get fewer jobs.
-type Hold = limits.Hold
+// A Hold says what sessions have to hold back. They act on that, and the state does not. The zero value holds nothing back.
+type Hold struct {
+	Reserve Reserve
+	// InTransit is the bytes of jobs that a scheduler has taken at once, and is about to put back.
+	InTransit int64
+	// FullPops are the sizes of pops that have to wait for others to be confirmed.
+	FullPops cost.ClassSet
+	// PendingPops is cost.AnySize while unconfirmed pops take some of the memory for a request.
+	PendingPops cost.ClassSet
+}
+
+// A Reserve is the space that a full cluster keeps for workers.
+type Reserve = limits.Reserve
 
 // Hold returns the present Hold.
 func (s *State) Hold() Hold {
-	h := s.store.Shortage.Hold(s.store.Gauges())
-	h.InTransit = s.store.Transit.Bytes
+	h := Hold{Reserve: s.store.Shortage.Reserve(s.store.Gauges()), InTransit: s.store.Transit.Bytes}
 	if pops := &s.store.Deliveries; FeatureClientShares.On(s.store.Level) {
 		h.FullPops, h.PendingPops = pops.Full(len(pops.List), &s.store), pops.Pending(&s.store)
 	}

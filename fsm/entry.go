@@ -11,6 +11,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/commands/transaction"
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -147,17 +148,14 @@ type Group struct {
 	// WorkLimit is that of the client's user, see Settings.WorkLimit. Unless it is 0 it needs
 	// level 4.
 	WorkLimit int
-	// Worker says that the client pops jobs or sends what only workers send, and so may hold a job's only copy.
-	// It may put jobs back even if the disk or the memory is full. It needs level 4.
+	// Worker lets the group add jobs and other data to a full cluster, and exceed the limits of queues. It needs level 4.
 	Worker bool
-	// Borrows says that the group comes from a worker's machine and, if it may add jobs, has waited as Hold.Indebted asks. It may
-	// add jobs and results although the disk or the memory is full. It needs level 5.
-	Borrows bool
-	// Starts says that the group is among the first of its connection, which may be that of a worker that has not popped yet.
-	// It may store or borrow more than others in a full cluster. It needs level 5.
-	Starts bool
-	// Neighbour says that the group comes from a worker's machine, and may exceed the limit of a queue a little. It needs level 5.
-	Neighbour bool
+	// Reserve lets it add anything but jobs to a full cluster. It needs level 5, where it covers some jobs, too.
+	Reserve bool
+	// Holds has the group end at its first Refusal, which then says what was refused. It needs level 6.
+	Holds bool
+	// Starts and Neighbour are in logs of level 5; see limits.Permit.
+	Starts, Neighbour bool
 	// Waits has a request postponed while too many pops are unconfirmed for its own to be kept. Brief has one
 	// postponed if the group's replies would exceed 64 KiB. See Postponed. They need level 5.
 	Waits, Brief bool
@@ -181,11 +179,12 @@ const (
 	limitedGroup   = 0x40 // a work limit follows
 	workerGroup    = 0x20
 	moreFlags      = 0x10 // a byte with these follows:
-	borrowGroup    = 0x01
+	reserveGroup   = 0x01
 	startGroup     = 0x02
 	waitGroup      = 0x04
 	briefGroup     = 0x08
 	neighbourGroup = 0x10
+	holdGroup      = 0x20
 )
 
 // Len returns the number of commands.
@@ -254,33 +253,14 @@ func (g *Group) part(buf []byte, n int) *Group {
 }
 
 // MaxGroupHeader is the most bytes that Append adds to the Size of a group without a WorkLimit.
-const MaxGroupHeader = 1 + binary.MaxVarintLen64
+const MaxGroupHeader = 2 + binary.MaxVarintLen64
 
 // Append encodes the group after dst, for a session in the given database.
 func (g *Group) Append(dst []byte, db int) []byte {
-	head := byte(db)
-	if g.Atomic {
-		head |= atomicGroup
-	}
-	if g.Worker {
-		head |= workerGroup
-	}
-	var more byte
-	if g.Borrows {
-		head, more = head|moreFlags, borrowGroup
-	}
-	if g.Starts {
-		head, more = head|moreFlags, more|startGroup
-	}
-	if g.Waits {
-		head, more = head|moreFlags, more|waitGroup
-	}
-	if g.Neighbour {
-		head, more = head|moreFlags, more|neighbourGroup
-	}
-	if g.Brief {
-		head, more = head|moreFlags, more|briefGroup
-	}
+	head := byte(db) | flag(g.Atomic, atomicGroup) | flag(g.Worker, workerGroup)
+	more := flag(g.Reserve, reserveGroup) | flag(g.Starts, startGroup) | flag(g.Waits, waitGroup) | flag(g.Brief, briefGroup) |
+		flag(g.Neighbour, neighbourGroup) | flag(g.Holds, holdGroup)
+	head |= flag(more != 0, moreFlags)
 	if g.WorkLimit > 0 {
 		dst = binary.AppendUvarint(append(dst, head|limitedGroup), uint64(g.WorkLimit))
 	} else {
@@ -293,16 +273,20 @@ func (g *Group) Append(dst []byte, db int) []byte {
 	return append(dst, g.buf...)
 }
 
+func flag(set bool, bit byte) byte {
+	if set {
+		return bit
+	}
+	return 0
+}
+
 // A groupHeader is what applies to all commands of a group.
 type groupHeader struct {
+	limits.Permit
 	db        int
 	atomic    bool
-	worker    bool
-	borrows   bool
-	starts    bool
 	waits     bool
 	brief     bool
-	neighbour bool
 	workLimit int
 }
 
@@ -313,15 +297,16 @@ func (d *decoder) group(at uint64) (h groupHeader, commands uint64) {
 		h.atomic, head = head&atomicGroup != 0, head&^atomicGroup
 	}
 	if level.Shortages.On(at) {
-		h.worker, head = head&workerGroup != 0, head&^workerGroup
+		h.Worker, head = head&workerGroup != 0, head&^workerGroup
 	}
 	if level.WorkLimits.On(at) && head&limitedGroup != 0 {
 		h.workLimit, head = int(min(max(d.uvarint(), cost.Limit), settings.MaxWorkLimit)), head&^limitedGroup
 	}
 	if head&moreFlags != 0 && level.WaitingPushes.On(at) {
 		more := d.byte()
-		h.borrows, h.starts, head = more&borrowGroup != 0, more&startGroup != 0, head&^moreFlags
-		h.waits, h.brief, h.neighbour = more&waitGroup != 0, more&briefGroup != 0, more&neighbourGroup != 0
+		h.Reserve, h.Starts, head = more&reserveGroup != 0, more&startGroup != 0, head&^moreFlags
+		h.waits, h.brief, h.Neighbour = more&waitGroup != 0, more&briefGroup != 0, more&neighbourGroup != 0
+		h.Holds = more&holdGroup != 0 && level.Permits.On(at)
 	}
 	if commands = d.uvarint(); head >= Databases {
 		d.fail()
@@ -427,6 +412,9 @@ func (g *Group) AddPop(number uint64, c *Command, args [][]byte, typed []bool) {
 	g.addArguments(args, nil)
 }
 
+// Untracked is the number for a script of which nothing is to be kept, so that ScriptTakes still tells. It needs level 6.
+const Untracked = transaction.Untracked
+
 // PopArgs is how many arguments AddPop puts before those of a command.
 const PopArgs = 2
 
@@ -440,7 +428,8 @@ func OfScript(v resp.Value) (reply resp.Value, kept bool) {
 	return v.Elems[1], v.Elems[0].Int == 1
 }
 
-// ScriptTakes reports whether a script that AddPop wrapped has tried to take jobs, although nothing of that is kept.
+// ScriptTakes reports whether a script that AddPop wrapped has taken jobs, although nothing of that is kept.
+// Below level 6 it is enough that it has tried.
 func ScriptTakes(v resp.Value) bool {
 	return len(v.Elems) == 2 && v.Elems[0].Int == transaction.ScriptTakes
 }

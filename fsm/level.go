@@ -17,6 +17,7 @@ var (
 	FeatureSimpledb       = level.Simpledb
 	FeatureColdSnapshots  = level.ColdSnapshots
 	FeatureWorkLimits     = level.WorkLimits
+	FeaturePermits        = level.Permits
 	FeatureShortages      = level.Shortages
 	FeatureReplication    = level.Replication
 	FeatureCheckedRestore = level.CheckedRestore

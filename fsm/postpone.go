@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/internal/exec"
+	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -14,6 +15,33 @@ type Postponement = exec.Postponement
 func Postponed(v resp.Value) (Postponement, bool) {
 	v.Str = strings.TrimPrefix(v.Str, ExecAbort)
 	return exec.Postponed(v)
+}
+
+// A Refusal says why a request was rolled back, if that was for lack of space or at the limit of a queue. Its numbers
+// are only known with Group.Holds.
+type Refusal = limits.Rejection
+
+// RefusalOf reports whether a reply is a Refusal, and returns it. Its Reply is the one for a client.
+func RefusalOf(v resp.Value) (Refusal, bool) {
+	if !v.IsError() {
+		return Refusal{Reply: v}, false
+	}
+	text, aborted := strings.CutPrefix(v.Str, ExecAbort)
+	v.Str = text
+	r, ok := limits.Refused(v)
+	if aborted {
+		r.Reply.Str = ExecAbort + r.Reply.Str
+	}
+	return r, ok
+}
+
+// endsGroup reports whether the rest of a group has to wait for the command that has got an error.
+func endsGroup(tx *Tx, v resp.Value) bool {
+	if tx.Holds && limits.IsExplained(v) {
+		return true
+	}
+	_, postponed := Postponed(v)
+	return postponed && (tx.Terms.Waits || tx.Terms.Brief)
 }
 
 // postponeRest skips the n commands that follow a postponed one, so that they keep their order.

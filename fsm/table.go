@@ -57,9 +57,9 @@ var entryCommands = exec.Family{
 	"LARGE|RUN":   {Run: largeNested},
 }
 
-// Enqueues reports whether a command does nothing but add jobs to a list or stream.
-func Enqueues(c *Command) bool { return limits.Enqueues(c.Row) }
+// Enqueued returns how many jobs a command adds, if it does nothing but add them to a list or stream, and otherwise 0.
+func Enqueued(c *Command, args [][]byte) int { return limits.Enqueued(c.Row, args) }
 
 // Produces reports whether a command, sent outside a transaction or script, is a producer's: it
-// enqueues, or stores a string without a time to live. A shortage refuses it unless Group.Worker is set.
+// enqueues, or stores a string without a time to live.
 func Produces(c *Command, args [][]byte) bool { return limits.Produces(c.Row, args) }

@@ -24,7 +24,7 @@ func TestJobsInTransit(t *testing.T) {
 		c.apply(c.now, 0, g, "take")
 		return c
 	}
-	if held := hold(4).steady.Hold().InTransit; held != 0 {
+	if held := fsmtest.StoreOf(hold(4).steady).Transit.Bytes; held != 0 {
 		t.Errorf("level 4 has %d bytes in transit", held)
 	}
 	for name, end := range map[string]func(*shortCluster){
@@ -38,11 +38,11 @@ func TestJobsInTransit(t *testing.T) {
 	} {
 		c := hold(fsm.NewestLevel)
 		c.accepts("LPUSH other job", "SETTINGS|SET "+fsm.DiskFull+" yes")
-		if held := c.steady.Hold().InTransit; held != int64(2*len(job)+2) {
+		if held := fsmtest.StoreOf(c.steady).Transit.Bytes; held != int64(2*len(job)+2) {
 			t.Fatalf("%d bytes are in transit", held)
 		}
 		end(c)
-		if h := c.steady.Hold(); h.InTransit != 0 || !h.DiskFull || h.DiskGrown > 4096 {
+		if h := c.steady.Hold().Reserve; fsmtest.StoreOf(c.steady).Transit.Bytes != 0 || h.Size == 0 || h.Used > 0.001 {
 			t.Errorf("%s: %+v", name, h)
 		}
 		c.verify()

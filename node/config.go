@@ -48,6 +48,7 @@ type Config struct {
 	MaxClients       int           // connections of clients
 	SnapshotBytes    string        // bytes of log that make a snapshot due
 	MaxMemory        string        // bytes of data, as 512mb; 0 for no limit
+	WorkerUsers      string        // names, separated by spaces
 	QueueLimits      string        // as mail=1000 bull:*=5000/64mb
 	SkipEntries      []uint        // indexes of log entries that all nodes leave out
 	MaxLevel         string        // level of the cluster that this node says it knows at most

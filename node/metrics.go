@@ -131,7 +131,7 @@ func (m *metrics) observe(n *reporter, c *clock.Clock, front *server.Server, cat
 		func() float64 { return n.replica.Busy().Seconds() })
 	gauge("trivet_disk_full", "1 if there is no disk space for the next log segment, or only the reserve for draining is left.", func() float64 { return truth(n.disk.Full()) })
 	gauge("trivet_writes_refused", "1 if writes that add data are rejected because too few nodes have disk space.", func() float64 { return truth(n.health.ShortOfSpace()) })
-	gauge("trivet_jobs_held", "1 if blocking pops wait because a full cluster has no space for more results.", func() float64 { return truth(n.holdsJobs()) })
+	gauge("trivet_jobs_held", "1 if blocking pops wait because a full cluster has no space for more results.", func() float64 { return truth(n.admission.HoldsJobs()) })
 	gauge("trivet_removed", "1 if an operator removed this node. It serves no clients until it restarts.",
 		func() float64 { return truth(n.membership.Removed()) })
 	gauge("trivet_replica_diverged", "1 if this node's data differs from the majority's, and it is waiting to be replaced.",

@@ -71,7 +71,7 @@ func (n *Node) openFront(l listeners) {
 	n.catalog = queues.NewCatalog(func() queues.Do { return stateReader{n.replica, n.front, n.catalog, &n.stopping}.open() })
 	n.front = server.New(server.Options{
 		Backend: n, Passwords: c.files.passwords.accepted(), MaxClients: c.MaxClients,
-		ClientMemory: c.clientMemory(), LargestWrite: n.largestWrite, NearlyFull: n.nearlyFull, Hold: n.hold, Unprotected: c.ProtectedMode == "no",
+		WorkerUsers: c.WorkerUsers, ClientMemory: c.clientMemory(), LargestWrite: n.largestWrite, NearlyFull: n.nearlyFull, Hold: n.hold, Unprotected: c.ProtectedMode == "no",
 		AwaitAcknowledged: func(ctx context.Context, anyNode bool) int64 { return n.replica.AwaitAcknowledged(ctx, anyNode) },
 		AwaitMoved:        func(ctx context.Context) { n.replica.Blocking().AwaitMoved(ctx) },
 		Expect:            func(bytes int) { n.replica.Expect(bytes) }, Spool: n.dir.Spool(),
@@ -172,7 +172,7 @@ func (n *Node) openServices() {
 	n.status = &reporter{
 		cfg: &n.cfg, addresses: n.addresses, stopping: &n.stopping, dir: n.dir, disk: n.disk, links: n.links,
 		replica: n.replica, group: n.group, membership: n.membership, health: n.health, backups: n.backups, users: n.users,
-		auditor: n.auditor, passwords: n.passwords, keyring: n.keyring, external: n.external, holdsJobs: n.front.HoldsJobs,
+		auditor: n.auditor, passwords: n.passwords, keyring: n.keyring, external: n.external, admission: n.front.Admission(),
 		fullQueues: fullQueues{state: stateReader{n.replica, n.front, n.catalog, &n.stopping}, log: n.cfg.Log},
 	}
 	n.audited.Replica, n.audited.membership = n.replica, n.membership

@@ -26,19 +26,6 @@ func (r *Reader) Divert(to Spool) bool {
 	return true
 }
 
-// Begun may be called by the function of [Reader.Admit]. It returns the first arguments of the command at hand, up to
-// so many. The last may be incomplete. They are valid until that function returns.
-func (r *Reader) Begun(most int) (args [][]byte) {
-	b := r.buf[r.start:r.end]
-	for _, s := range r.cmd.args[:min(len(r.cmd.args), most)] {
-		args = append(args, b[s.from:s.to])
-	}
-	if len(args) < most && r.cmd.bulk >= 0 {
-		args = append(args, b[r.cmd.pos:min(r.cmd.pos+r.cmd.bulk, len(b))])
-	}
-	return args
-}
-
 // spoolMore goes on with a diverted request.
 func (r *Reader) spoolMore(whole bool) error {
 	b, d := r.buf[r.start:r.end], &r.diverted

@@ -22,6 +22,7 @@ var errorTexts = map[ErrorID]string{
 	"entry-skipped+":   "ERR this request had no effect: an operator skipped its log entry with --skip-entry",
 	"crowded-read":     "ERR the read needs memory that data take",
 	"postponed":        "ERR the request has to wait for … bytes in size classes …",
+	"held":             "ERR the request would add … jobs and … bytes: …",
 	"heavy-read":       "ERR the reply is not a light one",
 	"interrupted-read": "ERR the read was interrupted",
 	"large-dropped":    "ERR command not carried out: …",

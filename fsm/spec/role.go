@@ -1,5 +1,11 @@
 package spec
 
+import (
+	"bytes"
+
+	"github.com/trivetdb/trivet/resp"
+)
+
 // A Memory says how much memory a command needs while it runs, besides its reply. It decides which
 // requests end at work-memory, so a row's Memory only changes with a level.
 type Memory uint8
@@ -49,4 +55,23 @@ func (r *Row) Expires() bool { return r.Name == "EXPIRE" || r.Name == "PEXPIRE" 
 func (r *Row) Takes() bool {
 	queue := r.Group == List || r.Group == SortedSet || r.Group == Queue
 	return r.Role == Claims || r.Pops || queue && len(r.Uses) > 0 && r.Uses[0] == takes
+}
+
+// MayTake reports whether a command can take a job, or finish one by removing it. Rotating a list does neither.
+func (r *Row) MayTake(args [][]byte) bool {
+	if r.Flags&DenyOOM != 0 && r.Group == List && r.Takes() {
+		return !bytes.Equal(args[1], args[2])
+	}
+	return r.Role == RemovesMembers || r.Role == Settles || r.Name == "LREM" || r.Takes()
+}
+
+// Taken returns how many jobs a command that MayTake has taken, as far as its reply shows. A list of them counts as one.
+func (r *Row) Taken(reply *resp.Value) int {
+	switch {
+	case reply.Kind == resp.Integer:
+		return int(reply.Int)
+	case reply.Kind == resp.Bulk || len(reply.Elems) > 0:
+		return 1
+	}
+	return 0
 }

@@ -53,6 +53,8 @@ server:
   maxMemory: ""
   # -- Limits on waiting jobs, by queue or pattern: `{mail: {jobs: 1000}, "bull:*": {jobs: 5000, bytes: 64mb}}`. See docs/queues.md
   queueLimits: {}
+  # -- Users that workers log in as. A full cluster or queue never refuses them, and treats all others as producers. See docs/limits.md
+  workerUsers: []
   # -- How long a follower waits for a silent leader before starting an election; defaults to 300ms. See docs/operating.md, Slow machines
   heartbeatTimeout: ""
   # -- How long a candidate waits for votes; defaults to heartbeatTimeout

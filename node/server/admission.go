@@ -1,89 +1,68 @@
 package server
 
 import (
-	"slices"
-	"strings"
+	"context"
+	"net"
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
-	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/internal/task"
-	"github.com/trivetdb/trivet/node/server/internal/command"
+	"github.com/trivetdb/trivet/node/server/internal/admission"
 	"github.com/trivetdb/trivet/resp"
 )
 
-// On a full disk the state decides which writes are a worker's; see fsm/internal/limits. But a request
-// that it refuses has taken space in the log, and workers need what is left of that. So the session
-// refuses what it can tell is a producer's, and slows down clients that the state refuses.
+// This file connects sessions to package admission.
 
-const (
-	// maxSmallWrite is the largest single command, in bytes, that may add data on a full disk unless it
-	// comes from a worker.
-	maxSmallWrite = 64 << 10
-	// fullDelay is how long a reply is held back for each request that the state refuses on a full disk,
-	// up to maxFullDelay.
-	fullDelay    = 10 * time.Millisecond
-	maxFullDelay = time.Second
-)
+// heldPoll is how often a pop or a large job that waits for space looks at this node's state.
+const heldPoll = 100 * time.Millisecond
 
-// lacksSpace reports whether a command is refused before it gets into the log or a transaction.
-func (s *session) lacksSpace(r *command.Row, args [][]byte) bool {
-	switch {
-	case r.Flags&spec.DenyOOM == 0 || !s.srv.short.Load():
-		return false
-	case !fsm.FeatureShortages.On(s.srv.opts.Backend.Level()): // the state would accept anything
-		return true
-	case s.tx.open || s.sender.pops || s.sender.signs(r, args):
-		return false
-	}
-	if starts(storedKey(r, args), "huey.redis.") && !s.sender.besideWorker() { // workers may start there later
-		s.srv.workers.touch(s.sender.producerName())
-	}
-	size := 0
-	for _, arg := range args {
-		size += len(arg)
-	}
-	return (size > maxSmallWrite || fsm.Produces(r.Command, args)) && (!s.sender.besideWorker() || caches(r, args) && !s.sender.replaces(s.Ctx, s.Who.DB, r, args))
+func (s *Server) newAdmission() *admission.Controller {
+	return admission.New(admission.Config{
+		Backend: s.opts.Backend, Settings: s.settings.Load, Users: s.opts.WorkerUsers, Log: s.log,
+		Reserve:    func() fsm.Reserve { return s.opts.Hold().Reserve },
+		NearlyFull: func() bool { return s.opts.NearlyFull != nil && s.opts.NearlyFull() },
+		Paused: func() bool {
+			actions, _ := s.conns.Pause.Left()
+			return actions != "none"
+		},
+	})
 }
 
-// lacksSpace reports whether a transaction is refused before it gets into the log: it pushes to a
-// list, and has no command that could take a job.
-func (tx *transaction) lacksSpace(s *session) bool {
-	return s.srv.short.Load() && !s.sender.works() &&
-		slices.ContainsFunc(tx.queue, func(q queued) bool { return q.row.Pushes }) &&
-		!slices.ContainsFunc(tx.queue, func(q queued) bool { return mayTake(q.row) }) && !s.sender.besideWorker()
+// Admission returns the part of the server that decides who may add to a full cluster.
+func (s *Server) Admission() *admission.Controller { return s.admission }
+
+func hostOf(conn net.Conn) string {
+	host, _, _ := net.SplitHostPort(conn.RemoteAddr().String()) // a Unix socket has none
+	return host
 }
 
-// mayTake reports whether a command could take or finish a job.
-func mayTake(r *command.Row) bool {
-	switch r.Group {
-	case spec.List, spec.SortedSet, spec.Stream, spec.Queue:
-		return r.Flags&spec.Write != 0 && !fsm.Enqueues(r.Command) && r.Role != spec.AddsScored
+// admitted is a session as an admission.Conn.
+type admitted struct{ *session }
+
+func (s admitted) User() string     { return s.Who.User }
+func (s admitted) Flush() error     { return s.Out.Flush() }
+func (s admitted) ClientLeft() bool { return s.Out.ClientLeft() }
+
+// took notes that the client has taken jobs. An operator who removes some in the console is no worker.
+func (s *session) took(jobs int) {
+	if jobs > 0 && !s.Visitor {
+		s.admission.Took(jobs)
 	}
-	return r.RunsLua()
 }
 
-// isWorker returns the fsm.Group.Worker for the session's writes.
-func (s *session) isWorker() bool {
-	return s.sender.works() && fsm.FeatureShortages.On(s.srv.opts.Backend.Level())
+// peek runs a command on the session's database as this node has it now. It returns the zero value if that fails.
+// The arguments follow the command's name.
+func (s *session) peek(c *fsm.Command, args ...[]byte) resp.Value {
+	v, _ := s.srv.opts.Backend.Read(s.Ctx, fsm.Request{Command: c, Args: append([][]byte{nil}, args...), DB: s.Who.DB}, false)
+	return v
 }
 
-// paceRefusals waits for fullDelay for each reply that reports a full disk or queue.
-// It returns how long that took.
-func (s *session) paceRefusals(replies []resp.Value) time.Duration {
-	short := s.srv.short.Load()
-	if !short && !s.srv.limitsQueues() {
-		return 0
-	}
-	var delay time.Duration
-	for i := range replies {
-		text := strings.TrimPrefix(replies[i].Str, fsm.ExecAbort)
-		if replies[i].IsError() && (short && strings.HasPrefix(text, "MISCONF ") || strings.HasPrefix(text, "QUEUEFULL ")) {
-			delay = min(delay+fullDelay, maxFullDelay)
+// awaitJob reports whether the client may take a job from some keys before the context ends.
+func (s *session) awaitJob(ctx context.Context, keys [][]byte) bool {
+	for !s.srv.admission.AdmitsPop(func() bool { return s.peek(exists, keys...).Int > 0 }) {
+		if task.Sleep(ctx, heldPoll) != nil {
+			return false
 		}
 	}
-	if delay > 0 {
-		_ = task.Sleep(s.Ctx, delay) // a closed connection shows when the reply is sent
-	}
-	return delay
+	return true
 }

@@ -45,14 +45,14 @@ func TestFullDisk(t *testing.T) {
 		{"BLMOVE q active LEFT RIGHT 1; LPUSH q new", accepted},
 		{"MULTI; SADD queues q; LPUSH q new; EXEC", refusedBeforeLog},
 		{"MULTI; LREM nothing 0 x; LPUSH q new; EXEC", refusedByState},
-		{"ZADD later 2 new", refusedByState},
+		{"ZADD later 2 " + strings.Repeat("j", 200), refusedByState},
 		{`EVAL "return redis.call('LPUSH', 'q', 'new')" 0`, refusedByState},
 		{"SET lock 1 NX PX 1000", accepted},
 		{"LMOVE q active LEFT RIGHT", accepted},
 		{"MULTI; ZREM later x; LPUSH q x; EXEC", accepted},
 		{"BRPOP q 1; LPUSH q again", accepted},
 		{popDue + "; MULTI; SADD queues q; LPUSH q x; EXEC", accepted},
-		{popDue + "; LPUSH q x; LPUSH q more", accepted}, // as a loan
+		{popDue + "; LPUSH q x; LPUSH q more", accepted},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			f := startInMemory(t, Options{})
@@ -80,7 +80,7 @@ func TestFullDisk(t *testing.T) {
 			default:
 				got = refusedByState
 			}
-			if took := time.Since(began); got != c.want || (took == fullDelay) != (got == refusedByState) {
+			if took := time.Since(began); got != c.want || (took > 0) != (got != accepted) {
 				t.Errorf("%s: outcome %d after %v, want %d", c.lines, got, took, c.want)
 			}
 		})
@@ -90,7 +90,7 @@ func TestFullDisk(t *testing.T) {
 // An overwrite does not grow the data, but it does fill the log.
 func TestFullDiskRefusesLargeWrites(t *testing.T) {
 	f := start(t, Options{})
-	client, large := connect(t, f.redis, 2), strings.Repeat("x", maxSmallWrite)
+	client, large := connect(t, f.redis, 2), strings.Repeat("x", 64<<10)
 	if err := client.HSet(t.Context(), "h", "f", large).Err(); err != nil {
 		t.Fatal(err)
 	}
@@ -98,17 +98,4 @@ func TestFullDiskRefusesLargeWrites(t *testing.T) {
 	if err := client.HSet(t.Context(), "h", "f", large).Err(); err == nil || err.Error() != errFull.Str {
 		t.Errorf("got %v, want %s", err, errFull.Str)
 	}
-}
-
-// Below LevelBacklog the state judges nothing, and does not know the flag of a worker's group.
-func TestFullDiskBelowLevelBacklog(t *testing.T) {
-	f := start(t, Options{})
-	f.node.set(func() { f.node.state = fsm.NewStateAt(fsm.LevelAnswers) })
-	w := f.dial(f.redis)
-	w.ask("RPUSH q a b", ":2\r\n")
-	f.SetShort(true)
-	w.value("BRPOP q 1")
-	w.ask("HSET h f v", "-"+errFull.Str+"\r\n")
-	w.ask("LPUSH q b", "-"+errFull.Str+"\r\n")
-	w.ask("DEL q", ":1\r\n")
 }

@@ -113,7 +113,7 @@ func (a *alone) Write(ctx context.Context, db int, g *fsm.Group) ([]resp.Value, 
 	a.state.Track(a.tracked.Active() > 0)
 	a.state.TrackReads(a.tracked.Expected())
 	a.state.TrackWriters(func(uint64, int) int64 { return ActorOf(ctx).Client })
-	ofClient := !bytes.Contains(g.Append(nil, db), []byte(noteWorkers.Name))
+	ofClient := !bytes.Contains(g.Append(nil, db), []byte(fsm.Lookup("SETTINGS|WORKERS").Name))
 	if ofClient {
 		a.groups = append(a.groups, g.Len())
 	}

@@ -20,6 +20,8 @@ const (
 	// registerTime is the least time that the leader gets to learn of a blocked client, even
 	// if the client's own timeout is shorter: what was there when it came is for it.
 	registerTime = 500 * time.Millisecond
+	// retryPause is how long a client that could not be served waits before it tries again.
+	retryPause = 250 * time.Millisecond
 )
 
 // The rows of package fsm that blocking needs.
@@ -66,27 +68,17 @@ func (s *session) block(r *command.Row, args [][]byte, typed []bool) (v resp.Val
 	if w.Timeout > 0 && w.Timeout < client.Forever.Milliseconds() {
 		b.Until = began.Add(time.Duration(w.Timeout) * time.Millisecond)
 	}
-	gate, place := &s.srv.popGate, &s.holds.upload.place
-	if paced := takesJob(r) && place.paced() && !gate.writes.admits(); paced || takesJob(r) && !gate.enter() {
-		ready := func() bool {
-			return !gate.endangers(w.Keys[0]) && localData{s.Ctx, s.srv.opts.Backend, b.DB}.hasAny(w.Keys...)
-		}
+	if r.TakesJob && s.srv.admission.HoldsJobs() {
 		admitted := false
-		wait := func(ctx context.Context) { admitted = (!paced || gate.writes.await(ctx)) && gate.await(ctx, ready) }
+		wait := func(ctx context.Context) { admitted = s.awaitJob(ctx, w.Keys) }
 		switch next, err := s.waitWhile(wait, b.Until); {
-		case err != nil, next == client.TimedOut && !admitted: // the gate's next turn may be minutes away
+		case err != nil, next == client.TimedOut && !admitted:
 			return resp.Value{Kind: resp.NullArray}, time.Now(), err
 		case next == client.Interrupted:
 			return errUnblocked, time.Now(), nil
 		}
 		began = time.Now()
 	}
-	place.pops++
-	defer func() {
-		if takesJob(r) && nullOf(v) {
-			s.srv.popGate.results.noteJobs(-1)
-		}
-	}()
 	if s.srv.opts.Backend.Ready(s.Who.DB, w) {
 		if v, err := b.try(false); err != nil || !nullOf(v) {
 			return v, began, err
@@ -170,7 +162,7 @@ func (b *blocked) try(woken bool) (v resp.Value, _ error) {
 	}
 	if !s.srv.conns.Pause.Admits(&b.Wait) {
 		b.place.Leave()
-		_ = task.Sleep(s.Ctx, reclaimPause) // the turn comes again at once
+		_ = task.Sleep(s.Ctx, retryPause) // the turn comes again at once
 		return resp.Nil, nil
 	}
 	group := groups.Get().(*fsm.Group)
@@ -195,12 +187,15 @@ func (b *blocked) try(woken bool) (v resp.Value, _ error) {
 	if v.IsError() && v.Str == fsm.ErrReadOnly.Str && s.srv.conns.Pause.On.Load() { // a cutover is about to disconnect the client
 		v = resp.Nil
 	}
-	if full, behind := lackOf(v); (behind || full && takesJob(b.Row)) && s.sender.canBorrow() { // BLMOVE and QUEUE TAKE write. RQ's workers exit at an error.
+	if _, refused := fsm.RefusalOf(v); refused { // BLMOVE and QUEUE TAKE write, and a worker may exit at an error
 		v = resp.Nil
-		_ = task.Sleep(s.Ctx, reclaimPause) // a closed connection shows when the client waits on
+		_ = task.Sleep(s.Ctx, retryPause) // a closed connection shows when the client waits on
 	}
 	if !nullOf(v) {
 		s.awaitInvalidations(nil)
+	}
+	if b.Row.MayTake(b.Args) {
+		s.took(b.Row.Taken(&v))
 	}
 	if number == 0 {
 		return v, nil
@@ -212,26 +207,16 @@ func (b *blocked) try(woken bool) (v resp.Value, _ error) {
 	return v, nil
 }
 
-// propose is Backend.Write, once there is memory for what the client is likely to get.
-func (b *blocked) propose(group *fsm.Group, numbered bool) (replies []resp.Value, index uint64, err error) {
-	s := b.s
-	group.WorkLimit, group.Worker, group.Yields, group.Place = s.workLimit(), s.isWorker(), true, &b.place
-	turn := replyTurn{pops: numbered, onlyTakes: true, place: &b.place}
-	for len(replies) < group.Len() && err == nil {
-		if err = turn.await(s, group, b.question); err == nil {
-			b.place.await()
-			s.HoldPushes()
-			replies, index, err = s.srv.opts.Backend.Write(s.Ctx, s.Who.DB, group)
-			b.place.Leave()
-			replies = turn.accept(group, replies)
-		}
+// propose has the group applied.
+func (b *blocked) propose(group *fsm.Group, numbered bool) ([]resp.Value, uint64, error) {
+	group.Yields, group.Place = true, &b.place
+	p := submission{s: b.s, db: b.DB, whole: group, rest: group, indivisible: true, pop: b}
+	p.turn = replyTurn{pops: numbered, onlyTakes: true, place: &b.place}
+	err := p.run()
+	if p.bytes == 0 {
+		b.s.Usage.Set(budget.Expected, 0)
 	}
-	if err != nil || nullOf(replies[len(replies)-1]) { // an empty queue says nothing about its jobs
-		s.Usage.Set(budget.Expected, 0)
-	} else {
-		s.hold(b.question, replies)
-	}
-	return replies, index, err
+	return p.replies, p.index, err
 }
 
 // lastChance waits for a turn if the client's time was over before the leader knew of it.

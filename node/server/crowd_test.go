@@ -43,6 +43,7 @@ func TestConnectionsGetWhatTheHeapLeaves(t *testing.T) {
 		for _, w := range idle {
 			w.ask("PING", "+PONG\r\n")
 		}
+		idle[0].exchange("RPUSH other job\r\nRPOP other\r\n", 2)
 		for range assured { // their host has workers
 			f.patientClient().ask("PING", "+PONG\r\n")
 		}

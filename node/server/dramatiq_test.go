@@ -41,7 +41,7 @@ func TestDramatiqStopsBeforeResultsWait(t *testing.T) {
 					results.Conn.Send(command)
 					v, _ = results.Conn.Receive()
 				}
-				if done++; len(v.Elems) != 3 || time.Since(began) >= loanWait {
+				if done++; len(v.Elems) != 3 || time.Since(began) > jobDelay {
 					t.Fatalf("result %d: %v after %v", done, v, time.Since(began))
 				}
 			}
@@ -52,18 +52,6 @@ func TestDramatiqStopsBeforeResultsWait(t *testing.T) {
 		}
 		if v := dispatch(poller, "w", "fetch", "default.DQ", "16"); v.Int != 16 {
 			t.Errorf("a poll for delayed jobs gets %v", v)
-		}
-	})
-}
-
-func TestDramatiqPipelinesOutlastProducers(t *testing.T) {
-	onFullNode(t, func(t *testing.T, n fullNode) {
-		dispatch(n.withDramatiqJob().from("a"), "w", "fetch", "default", "16")
-		time.Sleep(time.Minute) // only the cluster's record is left
-		for job := strings.Repeat("x", 100_000); !lacksRoom(dispatch(n.from("a"), "p", "enqueue", "next", job)); {
-		}
-		if v := dispatch(n.from("a"), "w", "enqueue", "next", strings.Repeat("x", 100_000)); v.IsError() {
-			t.Errorf("the next step of a pipeline gets %v", v)
 		}
 	})
 }
@@ -91,7 +79,7 @@ func TestDramatiqPollsGetWhatFits(t *testing.T) {
 			for _, job := range v.Elems {
 				bytes += len(job.Str)
 			}
-			if jobs -= len(v.Elems); v.IsError() || bytes > maxPollBytes || polls > 5 {
+			if jobs -= len(v.Elems); v.IsError() || bytes > 8<<20 || polls > 5 {
 				t.Fatalf("poll %d gets %d bytes and leaves %d jobs %s", polls, bytes, jobs, v.Str)
 			}
 		}

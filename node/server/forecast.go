@@ -51,8 +51,19 @@ func (s *session) hold(question func() budget.Question, replies []resp.Value) (s
 	return size
 }
 
-// question stands for the next commands of a pipeline, of which only so many count.
-func (p *pipeline) question(commands int) (q budget.Question) {
+// question stands for the next requests. Of a pipeline, only so many count.
+func (p *submission) question(commands int) (q budget.Question) {
+	if b := p.pop; b != nil {
+		q.Add(b.Row.Name, func() (script, key []byte) { return about(b.Row, b.Args) })
+	}
+	for _, c := range p.queue {
+		if c.row.Fetches(c.args) {
+			q.Add(c.row.Name, func() (script, key []byte) { return about(c.row, c.args) })
+		}
+	}
+	if p.indivisible {
+		return q
+	}
 	w, counted := &p.s.writes, 0
 	for _, at := range w.fetching {
 		if at < p.done() {
@@ -65,19 +76,5 @@ func (p *pipeline) question(commands int) (q budget.Question) {
 		}
 	}
 	q.Commands = counted
-	return q
-}
-
-func (tx *transaction) question() (q budget.Question) {
-	for _, c := range tx.queue {
-		if c.row.Fetches(c.args) {
-			q.Add(c.row.Name, func() (script, key []byte) { return about(c.row, c.args) })
-		}
-	}
-	return q
-}
-
-func (b *blocked) question() (q budget.Question) {
-	q.Add(b.Row.Name, func() (script, key []byte) { return about(b.Row, b.Args) })
 	return q
 }

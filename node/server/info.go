@@ -23,7 +23,7 @@ func (s *Server) newReporter() *info.Reporter {
 		Backend: o.Backend, Counts: &s.counts, Settings: &s.settings, Hub: &s.hub, Tracked: &s.tracked, ACLLog: &s.aclLog, Usage: s.usage,
 		Version: o.Version, RunID: o.RunID, RedisAddr: o.RedisAddr, ClassicAddr: o.ClassicAddr, Redirect: o.Redirect, Views: o.Views,
 		RedisVersion: s.redisVersion, Clients: s.conns, MaxClients: s.maxClients, Returned: s.pops.Returned,
-		HoldsJobs: s.popGate.closed,
+		HoldsJobs: s.admission.HoldsJobs,
 	})
 }
 

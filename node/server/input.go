@@ -70,7 +70,6 @@ func (src source) Read(p []byte) (int, error) {
 	}
 	// What comes now was sent later, and must see what was acknowledged until then.
 	s.reads.fresh = false
-	s.writes.burst.read(n == len(p))
 	s.Gauges.Idle.Store(0)
 	if err != nil && ending {
 		s.End.Linger = true // the client may have sent what is never read

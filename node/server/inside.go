@@ -39,7 +39,7 @@ func (v visit) LocalAddr() net.Addr { return v.At }
 // welcome sets up the session of a visitor.
 func (s *session) welcome(v Visitor) {
 	s.Who.Dialect, s.Who.Name = resp.RESP3, client.VisitorName
-	s.Visitor, s.sender.barred = true, true
+	s.Visitor = true
 	if v.User != "" {
 		s.trust(true)
 	}

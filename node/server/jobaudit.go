@@ -24,15 +24,26 @@ type jobAction struct {
 	attrs []any
 }
 
+// firstField comes after EVAL, the script, the number of keys and one key.
+const firstField = 4
+
+func isJobAction(args [][]byte) bool {
+	return len(args) >= firstField+len(jobActionFields) && bytes.HasPrefix(args[1], []byte(jobActionMark))
+}
+
+// pausesQueue reports whether a job action pauses or resumes a queue. A full cluster cannot drain one that stays paused.
+func pausesQueue(args [][]byte) bool {
+	return string(args[firstField]) == "pause" || string(args[firstField]) == "resume"
+}
+
 // appendJobAction adds a script to actions if it is a job action.
 func appendJobAction(actions []jobAction, place int, args [][]byte) []jobAction {
-	const first = 4 // after EVAL, the script, the number of keys and one key
-	if len(args) < first+len(jobActionFields) || !bytes.HasPrefix(args[1], []byte(jobActionMark)) {
+	if !isJobAction(args) {
 		return actions
 	}
 	a := jobAction{place: place}
 	for i, name := range jobActionFields {
-		if value := args[first+i]; len(value) > 0 {
+		if value := args[firstField+i]; len(value) > 0 {
 			a.attrs = append(a.attrs, name, string(value[:min(len(value), maxJobActionField)]))
 		}
 	}

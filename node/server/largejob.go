@@ -5,6 +5,8 @@ import (
 	"net"
 	"time"
 
+	"github.com/trivetdb/trivet/node/server/internal/admission"
+
 	"github.com/trivetdb/trivet/node/internal/task"
 )
 
@@ -14,11 +16,11 @@ type largeJob struct {
 }
 
 // await leaves a long argument unread while the data leave no memory for it, if it may be a worker's only copy
-// of a job that was accepted when they did. Celery stores each job again as soon as it has taken it.
+// of a job that was accepted when they did. A worker may store each job again as soon as it has taken it.
 func (j *largeJob) await(s *session, length int) error {
 	bytes := s.tx.weight() + length
-	if bytes <= surelyFits || bytes > maxJobWrite || s.tx.weight()+s.holds.request > surelyFits || // a batch must not hold its memory
-		s.srv.opts.LargestWrite == nil || !s.Who.Authed || !s.sender.besideWorker() {
+	if bytes <= surelyFits || bytes > admission.MaxJob || s.tx.weight()+s.holds.request > surelyFits || // a batch must not hold its memory
+		s.srv.opts.LargestWrite == nil || !s.Who.Authed || s.admission.Role() == admission.Producer {
 		return nil
 	}
 	s.ComeIn()
@@ -33,8 +35,8 @@ func (j *largeJob) await(s *session, length int) error {
 		if err := cmp.Or(s.submit(), s.Out.Flush()); err != nil {
 			return err
 		}
-		s.remindOfWait(bytes, time.Since(began))
-		if s.Ending() || s.Out.ClientLeft() || task.Sleep(s.Ctx, spacePoll) != nil {
+		s.admission.RemindOfWait(time.Since(began))
+		if s.Ending() || s.Out.ClientLeft() || task.Sleep(s.Ctx, heldPoll) != nil {
 			return net.ErrClosed
 		}
 	}

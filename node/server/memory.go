@@ -4,6 +4,8 @@ import (
 	"net"
 	"time"
 
+	"github.com/trivetdb/trivet/node/server/internal/admission"
+
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/server/internal/budget"
 	"github.com/trivetdb/trivet/node/server/internal/counters"
@@ -57,7 +59,7 @@ func (s *session) takeUntil(use budget.Use, n int, cancel <-chan struct{}) error
 // against the client, which may be unable to read before it has sent everything.
 func (s *session) takeUnless(use budget.Use, n int, cancel <-chan struct{}) bool {
 	defer s.Out.Heard(true)
-	s.Usage.Urge(s.sender.works() || s.tx.signed || s.holds.upload.urgent())
+	s.Usage.Urge(s.admission.Role() == admission.Worker)
 	return s.Usage.Take(use, n, cancel)
 }
 
@@ -75,10 +77,7 @@ func (s *session) admitRequest(length, memory int) error {
 		return nil
 	}
 	s.ComeIn() // a wait is not the client's fault
-	s.holds.upload.rank(s, s.Reader.Begun(signArgs))
-	if u := &s.holds.upload; length >= lineBytes && u.part == budget.Whole && s.srv.scarce() {
-		u.place.join(&s.srv.popGate.writes)
-	}
+	s.holds.upload.rank(s)
 	switch {
 	case s.holds.upload.advance(budget.Requests, memory+s.Ahead.Len()):
 		s.growRequest(memory)
@@ -143,7 +142,7 @@ func (s *session) admitKept() error {
 		return nil
 	}
 	var queue upload
-	queue.rank(s, nil)
+	queue.rank(s)
 	switch {
 	case bytes == 0:
 		return s.take(budget.Queue, 0)

@@ -20,10 +20,13 @@ type numbered struct {
 
 // popNumber returns the number under which the state is to keep what a command pops; 0 for none.
 func (s *session) popNumber(r *command.Row, args [][]byte) uint64 {
-	if !s.tracksPops(r, args) {
-		return 0
+	switch {
+	case s.tracksPops(r, args):
+		return s.srv.pops.Number()
+	case r.RunsLua() && s.mayPop(r) && fsm.FeaturePermits.On(s.srv.opts.Backend.Level()):
+		return fsm.Untracked
 	}
-	return s.srv.pops.Number()
+	return 0
 }
 
 // mayPop reports whether a command's reply can carry elements that it has removed.
@@ -57,8 +60,8 @@ func (s *session) tracksPops(r *command.Row, args [][]byte) bool {
 }
 
 // brings turns the reply to a numbered command into what the client gets, and notes that the next
-// reply has what was popped, if anything was.
-func (s *session) brings(p numbered, v *resp.Value) {
+// reply has what was popped, if anything was. It returns 1 for a script that has taken jobs, else 0.
+func (s *session) brings(p numbered, v *resp.Value) (taken int) {
 	popped := v.Kind != resp.Null && v.Kind != resp.NullArray && v.Kind != resp.Error
 	if v.Kind == resp.Error && p.row.Pops && fsm.AtLimit(*v) {
 		s.writes.batch.spoil(s)
@@ -66,7 +69,7 @@ func (s *session) brings(p numbered, v *resp.Value) {
 	if popped && !p.row.Pops {
 		takes := fsm.ScriptTakes(*v)
 		if *v, popped = fsm.OfScript(*v); popped || takes {
-			s.sender.becomeWorker()
+			taken = 1
 		}
 	}
 	if popped {
@@ -74,12 +77,15 @@ func (s *session) brings(p numbered, v *resp.Value) {
 		size, _ := v.Weight(0)
 		s.writes.batch.last += size
 	}
+	return taken
 }
 
 // lose has what was popped return: the replies cannot be sent.
 func (s *session) lose(pops []numbered) {
 	for _, p := range pops {
-		s.srv.pops.Decide(false, p.number)
+		if p.number != fsm.Untracked {
+			s.srv.pops.Decide(false, p.number)
+		}
 	}
 }
 

@@ -21,7 +21,7 @@ func (tx *transaction) redundant(s *session) bool {
 	}
 	ctx, cancel := context.WithTimeout(s.Ctx, proofTimeout)
 	defer cancel()
-	if s.Classic || s.srv.scarce() || s.srv.limited() && s.srv.full(ctx) { // the state may refuse it
+	if s.Classic || s.srv.admission.Scarce() || s.srv.limited() && s.srv.full(ctx) { // the state may refuse it
 		return false
 	}
 	has := func(linearizable bool) bool {

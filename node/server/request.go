@@ -119,8 +119,6 @@ func (s *session) resolve(args [][]byte) (r *command.Row, fail resp.Value) {
 	switch {
 	case s.listens() && r.Flags&spec.Subscriber == 0:
 		return r, errSubscriber(r.Row)
-	case s.lacksSpace(r, args):
-		return r, errFull
 	case s.feeds.monitor && r.Flags&(spec.Read|spec.Write|spec.Logged) != 0:
 		return r, errMonitorReads
 	case s.mayPop(r) && !fsm.FeatureTrackedPops.On(s.srv.opts.Backend.Level()):
@@ -215,7 +213,6 @@ func (s *session) dispatch(r *command.Row, args [][]byte, typed []bool) error {
 		v, err = s.runLocal(r, args)
 	case to == toQueue:
 		s.Gauges.Sources.Note(r, args)
-		s.sender.noteBlocking(r, args)
 		v, start, err = s.block(r, args, typed)
 	case s.Simple:
 		v, err = s.readSimple(r, args)

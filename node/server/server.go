@@ -9,6 +9,8 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/trivetdb/trivet/node/server/internal/admission"
+
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/trivetdb/trivet/fsm"
@@ -59,6 +61,8 @@ type Options struct {
 	Catalog      *queues.Catalog       // answers QUEUE LIST; default: that replies null
 	Queues       *queues.Recorder      // answers QUEUE HISTORY; default: one without samples
 	Feeder       Feeder                // serves PSYNC; default: replication is refused
+	// WorkerUsers names the users of workers, separated by spaces; CONFIG SET worker-users.
+	WorkerUsers string
 	// RedirectAware is Redirect for leader-aware connections alone: those that CLUSTER has told the topology.
 	RedirectAware bool
 	// Views has the gauge of the heap, and may cancel backups. Default: nothing is measured.
@@ -113,12 +117,10 @@ type Server struct {
 	lua         luaRuns
 	throttle    throttle.Throttle
 	turns       turnLine
-	workers     *workerHosts
-	popGate     popGate
+	admission   *admission.Controller
 	admin       *operator.Service
 	pops        *delivery.Tracker
 	untracked   sync.Once   // see warnUntracked
-	short       atomic.Bool // see SetShort
 	readOnly    atomic.Bool // see SetReadOnly
 	removed     atomic.Bool // see Dismiss
 	quarantined atomic.Bool // see Quarantine
@@ -126,16 +128,11 @@ type Server struct {
 	usage       *budget.Budget // of all clients
 	forecast    budget.Forecast
 	parked      parkedPops
-	rqRequeues  rqRequeues
-	doubt       doubt
 	crowd       *crowd
-	heldWrites  reminder
 	heldUploads reminder
 	counts      counters.Totals
 	info        *info.Reporter
 	flows       stats.Flows
-
-	awaitingSpace atomic.Int64 // writes
 
 	latency  *latency.Monitor
 	aclLog   stats.ACLLog
@@ -170,7 +167,6 @@ func New(opts Options) *Server {
 		usage:     budget.New(crowd.pressure),
 		crowd:     crowd,
 		reads:     newSlots(),
-		popGate:   popGate{hold: opts.Hold, log: opts.Log},
 		longReads: make(slots, 1),
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
@@ -183,11 +179,11 @@ func New(opts Options) *Server {
 		replies, _, err := opts.Backend.Write(ctx, 0, g)
 		return replies, err
 	}})
-	s.workers = newWorkerHosts(opts.Backend, s.settings.Load)
+	s.admission = s.newAdmission()
 	s.latency = latency.New(s.table, opts.OnSlow)
 	s.config = &config.Parameters{
 		Settings: &s.settings, Backend: opts.Backend, MaxClients: opts.MaxClients, ClientMemory: opts.ClientMemory, RedisAddr: opts.RedisAddr,
-		Unprotected: opts.Unprotected, Users: s.users.get,
+		Unprotected: opts.Unprotected, WorkerUsers: opts.WorkerUsers, Users: s.users.get,
 	}
 	s.admin = s.newOperatorService()
 	s.users.configured = hashes(opts.Passwords)
@@ -218,7 +214,7 @@ func (s *Server) Serve(l net.Listener, classic bool) error {
 		go tick.Every(s.ctx.Done(), forecastAge, s.forecast.Age)
 		go s.conns.EndFlooded()
 		go s.pops.Run(s.ctx)
-		go s.workers.run(s.ctx)
+		go s.admission.Run(s.ctx)
 	})
 	return s.conns.Serve(l, func(conn net.Conn) { s.accept(conn, classic) })
 }
@@ -226,7 +222,7 @@ func (s *Server) Serve(l net.Listener, classic bool) error {
 // accept starts a session, or refuses the connection if there are too many.
 func (s *Server) accept(conn net.Conn, classic bool) {
 	se := newSession(s, conn, classic)
-	room := s.crowd.room(s.conns.Total(), func() bool { return s.workers.has(hostOfConn(conn)) })
+	room := s.crowd.room(s.conns.Total(), func() bool { return s.admission.HasWorker(hostOf(conn)) })
 	if full := s.conns.Start(&se.Conn, min(s.maxClients(), room), se); !full {
 		return
 	}
@@ -291,5 +287,5 @@ func (s *Server) HasClients() bool { return s.conns.Total() > 0 }
 func (s *Server) Returned(v resp.Value) { s.pops.Report(v) }
 
 // SetShort says whether too few nodes have disk space for the log. If so, sessions refuse
-// producers' writes; see admission.go.
-func (s *Server) SetShort(short bool) { s.short.Store(short) }
+// producers' writes.
+func (s *Server) SetShort(short bool) { s.admission.SetDiskFull(short) }

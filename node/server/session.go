@@ -6,6 +6,8 @@ import (
 	"runtime/debug"
 	"time"
 
+	"github.com/trivetdb/trivet/node/server/internal/admission"
+
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/node/server/internal/budget"
 	"github.com/trivetdb/trivet/node/server/internal/client"
@@ -29,7 +31,7 @@ type session struct {
 	replies   replyMode
 	pipelined int64    // commands since the last read of the connection
 	popped    []uint64 // numbers of pops that the next reply answers
-	sender    sender
+	admission admission.Client
 	feeds     feeds             // what is pushed to the client
 	admin     *operator.Session // nil before its first command of that package
 }
@@ -49,7 +51,7 @@ func newSession(srv *Server, conn net.Conn, classic bool) *session {
 	srv.conns.Open(&s.Conn, conn, resp.NewReader(source{s}, resp.DefaultLimits))
 	s.Reader.Admit(s.admitRequest)
 	s.Classic, s.Simple = classic, classic && srv.opts.SimpleDB
-	s.sender = sender{srv: srv, host: hostOfConn(conn), barred: s.Simple}
+	s.admission = srv.admission.NewClient(s.Ctx, admitted{s}, hostOf(conn))
 	s.Become(acl.Default)
 	switch {
 	case s.Simple:
@@ -125,7 +127,7 @@ func (s *session) release() {
 	if s.admin != nil {
 		s.admin.Close()
 	}
-	s.sender.leave()
+	s.admission.Close()
 	s.leaveMonitors()
 	s.srv.tracked.Stop(&s.feeds.tracking)
 	s.leaveChannels()

@@ -109,7 +109,7 @@ func (s *session) makeMissed(r *command.Row, args [][]byte) error {
 	}
 	var group fsm.Group
 	group.Add(simpleMake, words, nil)
-	_, index, err := s.propose(s.Who.DB, &group, false)
+	_, index, err := s.writeSimple(s.Who.DB, &group)
 	s.writes.acked = max(s.writes.acked, index)
 	if err != nil && !errors.Is(err, ErrNoLeader) {
 		return errors.Join(ErrUnknown, err)

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"io"
 
+	"github.com/trivetdb/trivet/node/server/internal/admission"
+
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/internal/spool"
 	"github.com/trivetdb/trivet/node/server/internal/budget"
@@ -26,7 +28,7 @@ func (q *spooledQueue) store(s *session) bool {
 		return false
 	}
 	if q.file == nil {
-		q.file = s.srv.opts.Spool.NewFile(s.sender.pops || s.tx.signed)
+		q.file = s.srv.opts.Spool.NewFile(s.admission.Role() == admission.Worker)
 	}
 	if q.file.Err() != nil {
 		return false

@@ -10,6 +10,7 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/queues/workarounds"
 	"github.com/trivetdb/trivet/node/server/internal/client"
 	"github.com/trivetdb/trivet/node/server/internal/command"
 	"github.com/trivetdb/trivet/resp"
@@ -20,7 +21,7 @@ import (
 var transactionCode = code{
 	"MULTI":   multi,
 	"DISCARD": discard,
-	"EXEC":    execNoticeably,
+	"EXEC":    execCommand,
 	"WATCH":   watch,
 	"UNWATCH": unwatch,
 }
@@ -36,17 +37,16 @@ var (
 // A transaction is what a session has queued and watches. Nothing of it is in the log before
 // EXEC. EXEC and DISCARD replace it by an empty one.
 type transaction struct {
-	open    bool
-	failed  bool         // a command was refused, so EXEC refuses all
-	signed  bool         // its first command has a worker's sign
-	laravel bool         // see execNoticeably
-	spooled spooledQueue // comes before queue, until EXEC
-	queue   []queued
-	watched []client.Watched
-	known   map[client.Key]bool // those in watched
-	bytes   int                 // about what all commands and watched take
-	words   int                 // arguments of all commands
-	pops    []numbered          // those of EXEC whose delivery is watched
+	open        bool
+	failed      bool         // a command was refused, so EXEC refuses all
+	errorInside bool         // see workarounds.ErrorInside
+	spooled     spooledQueue // comes before queue, until EXEC
+	queue       []queued
+	watched     []client.Watched
+	known       map[client.Key]bool // those in watched
+	bytes       int                 // about what all commands and watched take
+	words       int                 // arguments of all commands
+	pops        []numbered          // those of EXEC whose delivery is watched
 }
 
 // weight returns the size of a write that needs as much memory. Unlike the bytes of arguments, the queue's
@@ -152,7 +152,7 @@ func (s *session) enqueue(r *command.Row, args [][]byte, typed []bool) error {
 		return s.reply(v)
 	}
 	if s.tx.words == 0 {
-		s.tx.signed, s.tx.laravel = s.sender.showsSign(r, args), isLaravelPush(r, args)
+		s.tx.errorInside = r.Command != nil && workarounds.IgnoresFailedExec(r.Command, args)
 	}
 	s.tx.words += len(args)
 	kept := make([][]byte, len(args))
@@ -166,11 +166,23 @@ func (s *session) enqueue(r *command.Row, args [][]byte, typed []bool) error {
 	return s.reply(v)
 }
 
+func execCommand(s *session, _ [][]byte) resp.Value {
+	inside, commands := s.tx.errorInside && !s.tx.failed, len(s.tx.queue)+s.tx.spooled.commands
+	v := execTransaction(s)
+	if inside && errors.Is(s.call.fault, ErrNoLeader) {
+		v, s.call.fault = s.srv.notDone(s.call.fault), nil
+	}
+	if inside && v.IsError() {
+		return workarounds.ErrorInside(v, commands)
+	}
+	return v
+}
+
 // execTransaction carries the transaction out as one group. Its local commands run first,
 // which nobody can tell, as they need only the connection. The group begins with txAdmit if
 // maxmemory may refuse it, and txWatch if keys are watched. Either has the state skip all
 // that follows.
-func execTransaction(s *session, _ [][]byte) resp.Value {
+func execTransaction(s *session) resp.Value {
 	if fail, err := s.tx.spooled.restore(s); err != nil || fail.IsError() {
 		s.tx.end()
 		s.call.fault = err
@@ -179,8 +191,7 @@ func execTransaction(s *session, _ [][]byte) resp.Value {
 	tx := s.tx
 	s.tx.end()
 	s.call.inExec = true
-	s.sender.noteTransaction(tx.queue)
-	defer func() { s.call.inExec, s.sender.signed = false, false }()
+	defer func() { s.call.inExec = false }()
 	switch {
 	case !tx.open:
 		return errNoExec
@@ -188,8 +199,6 @@ func execTransaction(s *session, _ [][]byte) resp.Value {
 		return errExecAbort
 	case slices.ContainsFunc(tx.queue, func(q queued) bool { return s.refusesWrites(q.row) }):
 		return errExecBecause(fsm.ErrReadOnly)
-	case tx.lacksSpace(s):
-		return errExecBecause(errFull)
 	}
 	db := s.Who.DB
 	group := fsm.Group{Atomic: fsm.FeatureBounds.On(s.srv.opts.Backend.Level())}
@@ -241,6 +250,21 @@ func execTransaction(s *session, _ [][]byte) resp.Value {
 	return resp.List(replies...)
 }
 
+// propose has the group applied.
+func (tx *transaction) propose(s *session, db int, group *fsm.Group) ([]resp.Value, uint64, error) {
+	group.Yields = group.Atomic
+	p := submission{s: s, db: db, whole: group, rest: group, indivisible: true, queue: tx.queue}
+	p.turn = replyTurn{pops: len(tx.pops) > 0, onlyTakes: true, firm: !group.Atomic}
+	for _, q := range tx.queue {
+		p.lua = p.lua || q.row.RunsLua()
+		p.turn.pops = p.turn.pops || q.row.Fetches(q.args)
+		p.turn.onlyTakes = p.turn.onlyTakes && !q.row.OutlastsClient()
+	}
+	err := p.run()
+	s.call.waited += p.ticket.Waited
+	return p.replies, p.index, err
+}
+
 // afterGroup is the place of a command that runs once the group has taken effect.
 const afterGroup = -2
 
@@ -272,7 +296,6 @@ func (tx *transaction) outcome(s *session, got []resp.Value, index uint64, err e
 		return null, false
 	case strings.HasPrefix(got[0].Str, fsm.ExecAbort):
 		fail = got[0]
-		s.call.waited += s.paceRefusals(got[:1])
 	case admits && got[0].IsError():
 		fail = errExecOOM
 	case len(tx.watched) > 0 && got[watch].Kind == resp.NullArray:
@@ -295,8 +318,11 @@ func (tx *transaction) answer(s *session, got []resp.Value, at []int, replies []
 		q := &tx.queue[i]
 		v := got[n]
 		if len(tx.pops) > 0 && tx.pops[0].place == n {
-			s.brings(tx.pops[0], &v)
+			s.took(s.brings(tx.pops[0], &v))
 			tx.pops = tx.pops[1:]
+		}
+		if q.row.MayTake(q.args) {
+			s.took(q.row.Taken(&v))
 		}
 		replies[i] = v
 		s.writes.pushed.note(q.row, q.args)

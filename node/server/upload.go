@@ -5,6 +5,8 @@ import (
 	"net"
 	"time"
 
+	"github.com/trivetdb/trivet/node/server/internal/admission"
+
 	"github.com/trivetdb/trivet/node/internal/spool"
 	"github.com/trivetdb/trivet/node/server/internal/budget"
 )
@@ -12,28 +14,16 @@ import (
 // An upload is a request or a transaction that is still arriving. Its client decides how long that takes, so it gets
 // only a part of the memory for clients. For a request that does not fit, it is the resp.Spool.
 type upload struct {
-	s     *session
-	part  budget.Part
-	file  *spool.File // nil unless the request at hand was diverted
-	place linePlace
+	s    *session
+	part budget.Part
+	file *spool.File // nil unless the request at hand was diverted
 }
 
-// signArgs is how many arguments of a request are enough to show a worker's sign.
-const signArgs = 32
-
-// rank chooses the part by the kind of sender, and by the arguments that have arrived.
-func (u *upload) rank(s *session, args [][]byte) {
-	u.s, u.part = s, budget.Quarter
-	switch {
-	case s.sender.pops || s.tx.signed || len(args) > 0 && s.sender.showsSign(s.srv.table.Find(args[0], false), args):
-		u.part = budget.Whole
-	case s.sender.besideWorker():
-		u.part = budget.Half
-	}
+// rank chooses the part by the client's role.
+func (u *upload) rank(s *session) {
+	u.s = s
+	u.part = [...]budget.Part{admission.Producer: budget.Quarter, admission.Unknown: budget.Half, admission.Worker: budget.Whole}[s.admission.Role()]
 }
-
-// urgent reports whether the request at hand is a worker's, and was diverted.
-func (u *upload) urgent() bool { return u.file != nil && u.part == budget.Whole }
 
 // advance takes memory if there is some to spare.
 func (u *upload) advance(use budget.Use, n int) bool {
@@ -97,7 +87,6 @@ func (u *upload) Load(p []byte) error {
 
 // end is called after each request.
 func (u *upload) end() {
-	u.place.leave()
 	if u.file != nil {
 		u.file.Remove()
 		u.file = nil

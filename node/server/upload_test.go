@@ -78,7 +78,10 @@ func TestRetriesPassSlowUploads(t *testing.T) {
 		spare := []int64{ampleDisk, rng.Int64N(20 * jobBytes), 0}[i%3]
 		withSpool(t, spare, func(t *testing.T, f *spoolFixture) {
 			worker := f.patientClient()
-			worker.exchange("BRPOP jobs 0.1\r\n", 1)
+			worker.exchange("RPUSH jobs job\r\nBRPOP jobs 0.1\r\nACL SETUSER w on nopass ~* +@all\r\nAUTH w x\r\n", 4)
+			if spare != ampleDisk { // then only a user tells a retry from the producers on its host
+				worker.exchange("CONFIG SET worker-users w\r\n", 1)
+			}
 			var producers sync.WaitGroup
 			sent := map[string][]string{}
 			for i := range 10 {
@@ -107,16 +110,9 @@ func TestRetriesPassSlowUploads(t *testing.T) {
 					retry = strings.Repeat(job, 1+i%5)
 				}
 				began := time.Now()
-				switch pooled := f.patientClient(); i % 4 {
-				case 0:
-					worker.exchange(pushes("jobs", []string{retry}, true))
-				case 1:
-					pooled.exchange(encoded("ZADD", "retry", "1", retry), 1)
-				case 2:
-					pooled.exchange(encoded("LPUSH", "huey.redis.tasks", retry), 1)
-				case 3:
-					pooled.exchange("MULTI\r\nZADD unacked_index 1 tag\r\n"+encoded("HSET", "unacked", "tag", retry)+"EXEC\r\n", 4)
-				}
+				pooled := f.patientClient()
+				pooled.exchange("AUTH w x\r\n", 1)
+				[]*wire{worker, pooled}[i%2].exchange(pushes("jobs", []string{retry}, i%4 < 2))
 				if time.Since(began) > 0 {
 					t.Errorf("with %d bytes of disk space, a retry of %d took %v", spare, len(retry), time.Since(began))
 				}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/queues/workarounds"
 	"github.com/trivetdb/trivet/node/server/internal/budget"
 	"github.com/trivetdb/trivet/node/server/internal/command"
 	"github.com/trivetdb/trivet/node/server/internal/netio"
@@ -39,19 +40,18 @@ type writes struct {
 	name     []byte         // of the first command, as the client sent it
 	wrapped  []uint8        // for each row, the arguments that precede its own; see outgoing and fsm.PopArgs
 	fetching []int          // the places in rows of the commands whose replies may be large
+	taking   []int          // and of those that may take jobs
 	began    time.Time
 	lua      bool // there is a script among them
 	users    bool // there is a change of users among them
-	caches   bool // the last one looks like an entry of a cache
 	// receivers are the replies to PUBLISH by place in rows: the subscribers on this node
 	// when the command was read. Nil for none.
 	receivers map[int]int64
 	pops      []numbered  // those whose delivery is watched, in order
 	actions   []jobAction // to be logged
 
-	sent   pipeline // the group that is being submitted; kept here to save an allocation
-	acked  uint64   // log index of the last write that the client was told of
-	burst  burst
+	sent   submission // the group that is being submitted; kept here to save an allocation
+	acked  uint64     // log index of the last write that the client was told of
 	batch  popBatch
 	pushed lastPush
 }
@@ -59,27 +59,22 @@ type writes struct {
 // shrink frees what an idle connection has no use for.
 func (w *writes) shrink() {
 	if cap(w.rows) > keepRows {
-		w.rows, w.wrapped, w.fetching, w.pops = nil, nil, nil, nil
+		w.rows, w.wrapped, w.fetching, w.taking, w.pops = nil, nil, nil, nil, nil
 	}
 }
 
 // write adds a command to the group at hand. Its reply comes with submit.
 func (s *session) write(r *command.Row, args [][]byte, typed []bool) error {
-	if s.endsWithHeldPush() {
-		if err := s.submit(); err != nil {
-			return err
-		}
-	}
-	if s.sender.note(r, args); r.TakesJob {
+	if r.TakesJob {
 		s.Gauges.Sources.Note(r, args)
 	}
 	s.showMonitors(r, args)
 	s.trackLogged(r, args)
-	if isDispatch(r, args) && s.sender.canBorrow() {
-		args = s.sender.noteDispatch(args, localData{s.Ctx, s.srv.opts.Backend, s.Who.DB})
+	if r.Special && workarounds.IsPoll(r.Command, args) {
+		args = workarounds.LimitPoll(args, s.peek, s.srv.admission)
 	}
 	c, name, sent, number := r.Command, args[0], len(args), s.popNumber(r, args)
-	fetches, cached := r.Fetches(args), caches(r, args)
+	fetches, takes := r.Fetches(args), r.MayTake(args)
 	if r.Special {
 		var fail resp.Value
 		var err error
@@ -97,11 +92,15 @@ func (s *session) write(r *command.Row, args [][]byte, typed []bool) error {
 		wrapped += fsm.PopArgs
 		w.pops = append(w.pops, numbered{r, len(w.rows), number})
 	}
-	w.users, w.caches = w.users || r.ChangesUsers, cached
+	w.users = w.users || r.ChangesUsers
 	if w.group == nil {
 		w.group = groups.Get().(*fsm.Group)
 		w.began = s.Now()
-		w.name, w.wrapped, w.fetching = append(w.name[:0], name...), w.wrapped[:0], w.fetching[:0]
+		w.name = append(w.name[:0], name...)
+		w.wrapped, w.fetching, w.taking = w.wrapped[:0], w.fetching[:0], w.taking[:0]
+	}
+	if takes {
+		w.taking = append(w.taking, len(w.rows))
 	}
 	if fetches {
 		w.fetching = append(w.fetching, len(w.rows))
@@ -145,26 +144,21 @@ func (s *session) submit() error {
 	room := w.pops[:0]
 	s.End.Changing.Store(w.users)
 	defer func() {
-		w.rows, w.receivers, w.lua, w.users, s.sender.signed = w.rows[:0], nil, false, false, false
+		w.rows, w.receivers, w.lua, w.users = w.rows[:0], nil, false, false
 		s.logUnansweredJobActions()
 		s.lose(w.pops)
-		w.pops, w.sent = room, pipeline{}
+		w.pops, w.sent = room, submission{}
 		s.End.Changing.Store(false)
 	}()
 	s.Usage.Set(budget.Writes, group.Size()-s.holds.request)
 	s.Gauges.Args.Store(int64(group.Size()))
-	if size := group.Size() / group.Len(); size >= minResult && s.sender.besideWorker() {
-		if pushes := slices.ContainsFunc(w.rows, mayPush); s.sender.works() || !w.caches && !pushes {
-			s.srv.popGate.results.noteStore(size, !pushes && !s.sender.beats)
-		}
-	}
 	s.HoldPushes()
 	defer s.ReleasePushes()
 	group.Yields = true
-	w.sent = pipeline{s: s, whole: group, rest: group, wait: spaceWait{waited: min(w.burst.waited, maxSpaceWait-spacePoll)}}
+	w.sent = submission{s: s, db: s.Who.DB, whole: group, rest: group, lua: w.lua}
 	w.sent.turn = replyTurn{
 		pops: len(w.pops) > 0, onlyTakes: len(w.fetching) > 0 && !slices.ContainsFunc(w.rows, (*command.Row).OutlastsClient),
-		firm: s.feeds.tracking.On && len(w.rows) > 1, // see pipeline.propose
+		firm: s.feeds.tracking.On && len(w.rows) > 1, // see submission.run
 	}
 	for w.sent.answered < len(w.rows) {
 		if err := s.submitSome(&w.sent); err != nil {
@@ -178,9 +172,14 @@ func (s *session) submit() error {
 }
 
 // submitSome has the rest of a pipeline applied and answers it, or a part if that has large replies.
-func (s *session) submitSome(p *pipeline) error {
+func (s *session) submitSome(p *submission) error {
 	w := &s.writes
-	err := p.propose()
+	held := w.batch.bytes
+	p.turn.parked = p.turn.pops && w.batch.open && s.srv.parked.take(held)
+	err := p.run()
+	if p.turn.parked {
+		s.srv.parked.release(held)
+	}
 	s.awaitInvalidations(err)
 	from, to, replies := p.answered, p.done(), p.replies
 	switch {
@@ -194,8 +193,7 @@ func (s *session) submitSome(p *pipeline) error {
 	}
 	p.answered, p.replies, p.bytes = to, nil, 0
 	w.acked = max(w.acked, p.index)
-	took := time.Since(w.began)
-	s.paceRefusals(replies)
+	took := time.Since(w.began) - p.ticket.Waited
 	if to == len(w.rows) {
 		s.Usage.Set(budget.Writes, 0)
 		s.logSlowGroup(took, p.whole)
@@ -228,36 +226,23 @@ func (s *session) replyToWrites(first, end int, replies []resp.Value, err error,
 		} else {
 			v = replies[i-first]
 		}
+		taken := 0
+		if _, takes := slices.BinarySearch(w.taking, i); takes {
+			taken = r.Taken(&v)
+		}
 		if len(w.pops) > 0 && w.pops[0].place == i {
-			s.brings(w.pops[0], &v)
+			taken += s.brings(w.pops[0], &v)
 			w.pops = w.pops[1:]
 		}
-		if len(w.actions) > 0 && w.actions[0].place == i {
+		if len(w.actions) > 0 && w.actions[0].place == i { // an operator's, and no worker's
 			s.logJobAction(w.actions[0], v)
-			w.actions = w.actions[1:]
+			w.actions, taken = w.actions[1:], 0
 		}
+		s.took(taken)
 		r.Stats.Answered(v)
 		if err := s.reply(v); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-// propose is Backend.Write. Lua says that the group has a script.
-func (s *session) propose(db int, group *fsm.Group, lua bool) ([]resp.Value, uint64, error) {
-	if lua {
-		s.srv.lua.logged.Add(1)
-		defer s.srv.lua.logged.Add(-1)
-	}
-	group.WorkLimit, group.Worker = s.workLimit(), s.isWorker()
-	group.Neighbour = !group.Worker && s.srv.limitsQueues() && s.sender.besideWorker()
-	if s.Simple {
-		return s.writeSimple(db, group)
-	}
-	replies, index, err := s.srv.opts.Backend.Write(s.Ctx, db, group)
-	if err != nil && errors.Is(err, ErrFull) && group.Size() > surelyFits && s.sender.works() && s.sender.canBorrow() {
-		return noSpaceFor(group), 0, nil
-	}
-	return replies, index, err
 }

@@ -66,6 +66,8 @@ var arrows = append(machineArrows, []arrow{
 	{[]string{"node/queues/layouts"}, []string{"fsm", "fsm/layout"}},
 	{[]string{"node/queues"}, []string{"fsm/glob", "fsm/spec", "node/queues/internal/pickle", "resp"}},
 	{[]string{"node/internal/waiting"}, []string{"node/internal/codec", "node/internal/consensus/lead", "node/internal/task", "node/internal/tick", "fsm", "fsm/spec"}},
+	{[]string{"node/queues/workarounds"}, []string{"fsm", "resp"}},
+	{[]string{front + "admission"}, []string{"node/internal/backend", "node/internal/task", "fsm", "fsm/spec", "resp"}},
 	{[]string{front + "budget"}, []string{"fsm/cost", "resp"}},
 	{[]string{"node/server/internal/netio"}, []string{front + "budget", "resp"}},
 	{[]string{front + "counters"}, []string{"node/internal/stats", "resp"}},

@@ -32,7 +32,7 @@ func (tx *Tx) writable() int {
 	return int(min(max(a.Most(tx.writes.earlier, tx.mayUseKept())-int64(tx.Written()), 0), math.MaxInt))
 }
 
-func (tx *Tx) mayUseKept() bool { return tx.Worker || tx.Borrows || tx.Starts }
+func (tx *Tx) mayUseKept() bool { return tx.Worker || tx.Reserve || tx.Starts }
 
 // SpendAllowance deducts what the running entry has written.
 func (s *Store) SpendAllowance(bytes int) { s.Allowance.Spend(bytes, s.Entry.cold) }

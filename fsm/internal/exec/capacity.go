@@ -2,6 +2,7 @@ package exec
 
 import (
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/level5"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/internal/quota"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
@@ -73,11 +74,33 @@ func (g *gauges) Used(r limits.Resource) int64 {
 // Short reports whether the disk or the memory is full.
 func (tx *Tx) Short() bool { return tx.st.Shortage.Active() }
 
-// BeginActivity starts to record what a request does, if it is Judged; see limits.Shortage.Begin.
+// BeginActivity starts to record what a request does, if it is Judged. Single says that it is a single command that may store data.
 func (tx *Tx) BeginActivity(single bool) {
 	tx.growth = quota.Growth{}
-	tx.Activity = tx.st.Shortage.Begin(tx.st.Gauges(), single)
-	tx.Activity.Strict, tx.Activity.Borrows, tx.Activity.Starts = tx.Has(level.PinnedGrowth), tx.Borrows, tx.Starts
+	tx.Activity = limits.NewActivity(tx.st.Gauges(), single)
+}
+
+// updateShortage begins or ends one.
+func (s *Store) updateShortage() {
+	if !level.Permits.On(s.Level) {
+		(*level5.Shortage)(&s.Shortage).Update(s.Gauges(), s.Now)
+		return
+	}
+	s.Shortage.TakenAt, s.Shortage.Returns = 0, 0
+	s.Shortage.Update(s.Gauges())
+}
+
+// Screen returns a limits.Rejection if a command that is not part of a transaction is refused without running it, else nil.
+func (tx *Tx) Screen(c *Command, args [][]byte) (why any) {
+	s := tx.st
+	switch {
+	case !tx.Short() || tx.Skip:
+	case tx.Has(level.Permits):
+		return s.Shortage.Screen(s.Gauges(), c.Row, args, tx.Permit)
+	case (*level5.Shortage)(&s.Shortage).TurnsAway(c.Row, args, tx.Permit, tx.Has(level.PinnedGrowth)):
+		return limits.Rejection{Reply: s.Shortage.Refusal(s.Gauges())}
+	}
+	return nil
 }
 
 // Judge returns a limits.Rejection if the request that has just run is refused for lack of memory or disk space,
@@ -97,10 +120,14 @@ func (tx *Tx) Judge(byNode bool) (why any) {
 	if !tx.Judged() {
 		return nil
 	}
+	s := tx.st
 	if why = tx.growth.Judge(&tx.Activity); why != nil || !tx.Short() {
 		return why
 	}
-	return tx.st.Shortage.Judge(tx.st.Gauges(), &tx.Activity, tx.Worker, tx.st.Now)
+	if !tx.Has(level.Permits) {
+		return (*level5.Shortage)(&s.Shortage).Judge(s.Gauges(), &tx.Activity, tx.Permit, s.Now)
+	}
+	return s.Shortage.Judge(s.Gauges(), &tx.Activity, tx.Permit)
 }
 
 // A pinnedLine keeps the requests of an entry that begins below the pinned limit from ending far above it.

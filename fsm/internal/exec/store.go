@@ -110,7 +110,7 @@ func (s *Store) BeginEntry() {
 	s.Entry.cold = level.MemoryShares.On(s.Level) && s.Settings.MayBeCold(int64(s.Entry.bytesBefore))
 	if level.Shortages.On(s.Level) {
 		s.Transit.Expire(s.Now)
-		s.Shortage.Update(s.Gauges(), s.Now)
+		s.updateShortage()
 	}
 	s.Entry.pinned.draw(s, s.Entry.pinnedBefore)
 }

@@ -31,7 +31,7 @@ type Tx struct {
 	Place  int       // of the reply in that batch; -1 for a large write
 	PopID  uint64    // the number under which to keep what is popped, 0 for none; see TrackPop
 	Mixed  bool      // the script has done other writes than removing elements
-	Took   bool      // the script has called a command that takes jobs, or has removed more than can be kept
+	Took   bool      // the script has taken jobs, or below level 6 tried to
 	Large  []byte    // the large write whose commands run; nil for none
 	Args   [][]byte  // of the command in the log
 
@@ -39,13 +39,10 @@ type Tx struct {
 	Cut         int  // the call of Reply.Full at which the command stops early; 0 for none
 	NoExpiry    bool // nothing has expired, since the primary has not said so
 
-	Admitted  bool            // the OOM check was passed once, for the whole transaction
-	Worker    bool            // see fsm.Group.Worker
-	Borrows   bool            // see fsm.Group.Borrows
-	Starts    bool            // see fsm.Group.Starts
-	Activity  limits.Activity // of the request, if it is Judged
-	growth    quota.Growth
-	Neighbour bool // see fsm.Group
+	Admitted bool // the OOM check was passed once, for the whole transaction
+	limits.Permit
+	Activity limits.Activity // of the request, if it is Judged
+	growth   quota.Growth
 
 	Listed Listing // only in a script that pops
 
@@ -228,10 +225,10 @@ func (tx *Tx) Clear(db int) {
 	}
 }
 
-// NoteTake records that a job was taken, which tells a shortage that workers are running.
+// NoteTake records that a job was taken, which tells package level5 that workers are running.
 func (tx *Tx) NoteTake() {
-	if level.Shortages.On(tx.Level) {
-		tx.st.Shortage.Taken(tx.st.Now)
+	if tx.Has(level.Shortages) && !tx.Has(level.Permits) {
+		tx.st.Shortage.TakenAt = tx.st.Now
 	}
 }
 

@@ -95,5 +95,6 @@ var (
 	TimeResets    = since(6, nodes, "The leader sets the cluster's time back if it is ahead of a majority's clocks.")
 	Introductions = since(6, nodes, "The peer port refuses versions that neither say who they are nor encrypt.")
 	KeyLayouts    = since(6, all, "The leader says which keys belong to a queue or hold a job, and a limit can apply to one queue alone.")
+	Permits       = since(6, writes, "The node decides who may add to a full cluster or queue, and the log records that.")
 	OwnUsers      = since(6, writes, "A restore or a link takes users only if it is asked to, and never turns off the configured password or protected mode.")
 )

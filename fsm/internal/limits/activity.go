@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -18,31 +19,46 @@ const MaxName = 100
 
 // An Activity is what a request has done to queues. It is only recorded during a shortage, and while queues have limits.
 type Activity struct {
-	Strict  bool // the level judges all that pins memory
-	Borrows bool // see fsm.Group.Borrows
-	Starts  bool // see fsm.Group.Starts
-	before  usage
-	// pins says how many eighths of the headroom it may use if it stores nothing, and yet pins more memory; 0 for any.
-	pins   int64
-	stores bool // it has run a command that may grow the data
-	// payload says that it may have stored a job: anything but members of sets, and names in sorted sets.
+	Strict bool  // the level judges all that pins memory
+	Before usage // of the resources
+	Stores bool  // it has run a command that may grow the data
+	Writes bool  // it has run any write of a client, if it is Strict
+	Pins   bool  // one of those does more than settle or claim jobs that are pending already
+	// Payload says that it may have stored a job: anything but members of sets, and names in sorted sets.
 	// A ZADD outside a transaction or script counts, since its job may have been stored beforehand.
-	payload bool
+	Payload bool
 
-	taken  int  // elements that left lists and sorted sets; stream entries and leases that were read or settled
-	popped bool // some of those have left a list
-	queued int  // elements added to lists, and delayed jobs
-	filed  int  // members added to large sorted sets, long ones from level 5 on, and entries to streams without MAXLEN
-	noted  int  // members added to small sorted sets, and entries to streams with MAXLEN
+	Taken  int  // elements that left lists and sorted sets; stream entries and leases that were read or settled
+	Popped bool // some of those have left a list
+	Queued int  // elements added to lists, and delayed jobs
+	Filed  int  // members added to large sorted sets, long ones from level 5 on, and entries to streams without MAXLEN
+	Noted  int  // members added to small sorted sets, and entries to streams with MAXLEN
 
 	newList string // the last that a push of one element has created; if it gets a time to live, it holds a result
 }
 
-// moves reports whether the request takes, finishes or moves jobs, without multiplying them.
-func (a *Activity) moves() bool { return a.taken > 0 && a.queued <= a.taken }
+// NewActivity starts to record what a request does. Single says that it is a single command that may store data.
+func NewActivity(g Gauges, single bool) Activity {
+	a := Activity{Strict: g.Has(level.PinnedGrowth), Payload: single}
+	for r := range resourceCount {
+		a.Before[r] = g.Used(r)
+	}
+	return a
+}
 
-// Taken returns how many jobs the request has taken or settled.
-func (a *Activity) Taken() int { return a.taken }
+// Moves reports whether the request takes, finishes or moves jobs, without multiplying them.
+func (a *Activity) Moves() bool { return a.Taken > 0 && a.Queued <= a.Taken }
+
+// Added returns how many more jobs the request has added than taken.
+func (a *Activity) Added() int {
+	if a.Moves() {
+		return 0
+	}
+	return a.Queued + a.Filed - a.Taken
+}
+
+// Growth returns how many more bytes of a resource are in use than before the request.
+func (a *Activity) Growth(g Gauges, r Resource) int64 { return g.Used(r) - a.Before[r] }
 
 // Add records a command that has just run. Changes are what it has changed.
 func (a *Activity) Add(changes []keyspace.Change, c *spec.Row, args [][]byte, reply *resp.Value) {
@@ -50,52 +66,44 @@ func (a *Activity) Add(changes []keyspace.Change, c *spec.Row, args [][]byte, re
 		return
 	}
 	stores := c.Flags&spec.DenyOOM != 0
-	a.stores = a.stores || stores
-	a.payload = a.payload || stores && !storesNames(c, args)
-	if a.Strict && c.Flags&(spec.Write|spec.Internal) == spec.Write && a.pins != takeShare {
-		a.pins = pinShare(c)
+	a.Stores = a.Stores || stores
+	a.Payload = a.Payload || stores && !storesNames(c, args)
+	if a.Strict && c.Flags&(spec.Write|spec.Internal) == spec.Write {
+		a.Writes = true
+		a.Pins = a.Pins || c.Group != spec.Stream && c.Group != spec.Queue || c.Flags&spec.Blocking != 0
 	}
 	switch {
 	case !a.Strict || reply.Int != 1:
 	case c.Pushes:
 		a.newList = string(args[1])
 	case a.newList != "" && c.Expires() && a.newList == string(args[1]):
-		a.queued, a.newList = a.queued-1, ""
+		a.Queued, a.newList = a.Queued-1, ""
 	}
 	if len(changes) == 0 {
 		return
 	}
 	switch c.Role {
 	case spec.AddsJob:
-		a.queued++
+		a.Queued++
 		return
 	case spec.AddsEntry: // its trimming takes no job, and may hide that the stream got an entry
 		if HasWord(args[2:min(len(args), 5)], "MAXLEN") {
-			a.noted++
+			a.Noted++
 		} else {
-			a.filed++
+			a.Filed++
 		}
 		return
 	case spec.Settles:
-		a.taken += int(reply.Int)
+		a.Taken += int(reply.Int)
 		return
 	case spec.Claims:
-		a.taken += min(len(reply.Elems), 1)
+		a.Taken += min(len(reply.Elems), 1)
 		return
 	}
 	jobs := a.Strict && c.Role == spec.AddsScored && !storesNames(c, args)
 	for _, change := range changes {
 		a.addLength(&change, stores, jobs)
 	}
-}
-
-// pinShare returns Activity.pins for a write. Refusing a lease, a pending entry or a deadline loses nothing.
-// Whatever settles or claims a job that is pending already gets all.
-func pinShare(c *spec.Row) int64 {
-	if (c.Group == spec.Stream || c.Group == spec.Queue) && c.Flags&spec.Blocking == 0 {
-		return wholeShare
-	}
-	return takeShare
 }
 
 func storesNames(c *spec.Row, args [][]byte) bool {
@@ -110,14 +118,14 @@ func (a *Activity) addLength(u *keyspace.Change, stores, jobs bool) {
 	switch added := length - before; {
 	case kind == keyspace.Hash || kind == keyspace.Set:
 	case added < 0 && kind != keyspace.Stream:
-		a.taken, a.popped = a.taken-added, a.popped || kind == keyspace.List
+		a.Taken, a.Popped = a.Taken-added, a.Popped || kind == keyspace.List
 	case added <= 0 || !stores:
 	case kind == keyspace.List:
-		a.queued += added
+		a.Queued += added
 	case kind == keyspace.ZSet && length <= MaxRegistry && !jobs:
-		a.noted += added
+		a.Noted += added
 	default:
-		a.filed += added
+		a.Filed += added
 	}
 }
 
@@ -126,9 +134,20 @@ func Enqueues(c *spec.Row) bool {
 	return c.Pushes || c.Role == spec.AddsEntry || c.Role == spec.AddsJob
 }
 
+// Enqueued returns how many jobs a command adds if it Enqueues, and otherwise 0.
+func Enqueued(c *spec.Row, args [][]byte) int {
+	switch {
+	case c.Pushes:
+		return len(args) - 2
+	case Enqueues(c):
+		return 1
+	}
+	return 0
+}
+
 // Produces reports whether a command, sent outside a transaction or script, is a producer's: it
-// enqueues, or stores a string without a time to live. A shortage refuses it unless it comes
-// from a worker. Workers' locks, heartbeats and results expire.
+// enqueues, or stores a string without a time to live. Workers'
+// locks, heartbeats and results expire.
 func Produces(c *spec.Row, args [][]byte) bool {
 	if c.Flags&spec.DenyOOM == 0 {
 		return false

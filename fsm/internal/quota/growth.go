@@ -51,8 +51,8 @@ func (r *Growth) Note(g *Gauge, changes []keyspace.Change) (key string, exceeds 
 
 // Judge returns a limits.Rejection, unless the request has only put back what it took.
 func (r *Growth) Judge(a *limits.Activity) (why any) {
-	if r.Jobs > a.Taken() {
-		why = limits.Rejection{Reply: r.Refusal}
+	if r.Jobs > a.Taken {
+		why = limits.Rejection{Reply: r.Refusal, Jobs: r.Jobs - a.Taken}
 	}
 	*r = Growth{}
 	return why

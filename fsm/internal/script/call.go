@@ -189,6 +189,7 @@ func (h *scriptHost) run(c *exec.Command, args [][]byte) resp.Value {
 	exec.CountCall(tx.Calls, c, true, &v)
 	tx.NoteReads(c, args)
 	if tx.Write {
+		tx.Took = tx.Took || c.Taken(&v) > 0 && c.MayTake(args) && tx.Has(level.Permits)
 		if tx.Judged() {
 			tx.NoteActivity(c, args, &v)
 		}
@@ -207,7 +208,7 @@ func (h *scriptHost) refuses(c *exec.Command) bool {
 	}
 	if c.Flags&spec.Write != 0 {
 		h.wrote = true
-		h.tx.Took = h.tx.Took || c.Takes()
+		h.tx.Took = h.tx.Took || c.Takes() && !h.tx.Has(level.Permits)
 		h.tx.Mixed = h.tx.Mixed || !c.Pops && c.Role != spec.RemovesMembers
 	}
 	return false

@@ -50,6 +50,7 @@ var knownSettings = []setting{
 	{"undelivered-pops", parseDropped},
 	{"work-limit", parseWorkLimit},
 	{"work-memory", byteNumber},
+	{WorkerUsers, parseWorkerUsers},
 }
 
 // Parse returns the canonical form of a value. The error is ErrUnknown or
@@ -81,6 +82,9 @@ func LevelOf(name, value string) uint64 {
 	}
 	if name == QueueLimits && value != Unset {
 		return level.QueueLimits.Level()
+	}
+	if name == WorkerUsers && value != Unset {
+		return level.Permits.Level()
 	}
 	if name == Policy && value == VolatileTTL {
 		return level.VolatileTTL.Level()

@@ -2,14 +2,29 @@ package settings
 
 import (
 	"cmp"
+	"errors"
 	"maps"
 	"slices"
 	"strconv"
 	"strings"
 )
 
-// WorkerHosts is the setting with the IP addresses of workers, and when each was last seen, from level 5 on. A full
-// cluster lets them store more than others. It is replicated, since a job outlasts the node that its worker took it from.
+// WorkerUsers is the setting that names the users of workers. Only the nodes read it.
+const WorkerUsers = "worker-users"
+
+func parseWorkerUsers(text string) (string, error) {
+	const most = 16 << 10
+	if len(text) > most {
+		return "", errors.New("the list of users is longer than 16 KiB")
+	}
+	if strings.Contains(text, ",") {
+		return "", errors.New("separate the names of users by spaces, and not by commas")
+	}
+	return strings.Join(strings.Fields(text), " "), nil
+}
+
+// WorkerHosts is the setting with the IP addresses that have taken jobs, and when each was last seen, from level 5 on.
+// It is replicated, since a job outlasts the node that its worker took it from.
 const WorkerHosts = "worker-hosts"
 
 // These numbers decide what the setting holds, so others need a new level.

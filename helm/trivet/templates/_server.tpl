@@ -26,6 +26,9 @@
 {{- end }}
 - {name: TRIVET_QUEUE_LIMITS, value: {{ join " " $rules | quote }}}
 {{- end }}
+{{- with .Values.server.workerUsers }}
+- {name: TRIVET_WORKER_USERS, value: {{ join " " . | quote }}}
+{{- end }}
 {{- with .Values.server.maxMemory }}
 - {name: TRIVET_MAX_MEMORY, value: {{ . | quote }}}
 {{- end }}

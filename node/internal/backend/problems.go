@@ -68,6 +68,10 @@ func (s *ClusterStatus) Diagnose() (found []Problem) {
 			found = append(found, Problem{CheckDisks, true, "the node " + m.Name + " has a full disk", "drain queues, free some space, or enlarge it"})
 		}
 	}
+	if hosts := sharedHosts(s.Members); hosts != "" {
+		found = append(found, Problem{CheckWorkers, false, "jobs from " + hosts + " have been slowed at a limit, because they could be a producer's or a worker's",
+			`give the workers a user of their own, and name it with "CONFIG SET worker-users NAME" or --worker-users; then producers are refused at the limit, and workers never wait`})
+	}
 	if primary := s.Node.IgnoredPrimary; primary != "" {
 		found = append(found, Problem{CheckStandby, true, fmt.Sprintf("the cluster is not a standby of %s, because it was in use", primary),
 			"remove --standby-of, or replace its data with trivet import --follow --replace"})
@@ -85,6 +89,18 @@ func (s *ClusterStatus) Diagnose() (found []Problem) {
 			"that is fine for a trial, but in production give each node its own machine; in the Helm chart, set podAntiAffinityPreset=hard"})
 	}
 	return found
+}
+
+// sharedHosts merges the lists of all members.
+func sharedHosts(members []Member) string {
+	var hosts []string
+	for _, m := range members {
+		if m.SharedHosts != "" {
+			hosts = append(hosts, strings.Split(m.SharedHosts, ", ")...)
+		}
+	}
+	slices.Sort(hosts)
+	return strings.Join(slices.Compact(hosts), ", ")
 }
 
 // The alerts TrivetTimeAhead and TrivetTimeSetBack have the same thresholds.

@@ -30,6 +30,8 @@ type Member struct {
 	DiskFull    bool   `json:"disk_full"` // no room for the next segment of its log
 	// JobsHeld means that blocking pops wait, because the cluster is full and has no space for more results.
 	JobsHeld bool `json:"jobs_held,omitempty"`
+	// SharedHosts lists addresses whose jobs it has slowed in the last hour, because they may have both workers and producers.
+	SharedHosts string `json:"shared_hosts,omitempty"`
 	// Stranded means that it has fallen behind, and has no disk space for the leader's snapshot. It does not help to commit.
 	Stranded bool `json:"stranded,omitempty"`
 	// Behind means that it is still catching up with the leader, so that it cannot stand in for another voter yet.

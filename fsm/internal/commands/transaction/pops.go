@@ -1,6 +1,7 @@
 package transaction
 
 import (
+	"math"
 	"slices"
 	"strconv"
 
@@ -31,6 +32,9 @@ func txPop(tx *exec.Tx, args [][]byte) resp.Value {
 		return errs.Syntax
 	}
 	tx.PopID, tx.Mixed, tx.Took = uint64(id), false, false
+	if id == Untracked && tx.Has(level.Permits) {
+		tx.PopID = 0
+	}
 	defer func() { tx.PopID, tx.Listed = 0, exec.Listing{} }()
 	if c.Pops && exec.Unobserved(tx) {
 		return c.Run(tx, args[2:])
@@ -51,6 +55,9 @@ func txPop(tx *exec.Tx, args [][]byte) resp.Value {
 	}
 	return resp.List(exec.Bool(kept), v)
 }
+
+// Untracked is the number of a script of which nothing is kept. Its reply only says whether it has taken jobs.
+const Untracked = math.MaxInt64
 
 // ScriptTakes precedes the reply of a script that takes jobs, but keeps books of its own.
 const ScriptTakes = 2

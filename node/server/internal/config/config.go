@@ -40,6 +40,7 @@ type Parameters struct {
 	ClientMemory int64
 	RedisAddr    string
 	Unprotected  bool
+	WorkerUsers  string
 }
 
 // A parameter is one that CONFIG GET shows. If package fsm can parse its value, it is a
@@ -88,6 +89,7 @@ var parameters = map[string]parameter{
 	"timeout":                    constant("0"),
 	"undelivered-pops":           constant("return"),
 	"work-limit":                 constant(strconv.Itoa(fsm.DefaultWorkLimit)),
+	fsm.WorkerUsers:              func(p *Parameters) string { return p.WorkerUsers },
 	"work-memory":                constant("0"),
 	"zset-max-listpack-entries":  constant("128"),
 	"zset-max-listpack-value":    constant("64"),

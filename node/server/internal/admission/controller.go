@@ -1,0 +1,147 @@
+package admission
+
+import (
+	"context"
+	"log/slog"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/internal/backend"
+)
+
+// The parts of the reserve at which the node holds clients back.
+const (
+	sharedData = 0.25 // of other data than jobs: all that an Unknown client adds waits
+	sharedJobs = 0.4  // of jobs: those of Unknown clients wait until workers have freed space, so they never stop the pops
+	slowPops   = 0.5  // the node hands out a job each popInterval
+	stopPops   = 0.75 // the rest is for the jobs that are running
+)
+
+const popInterval = time.Second
+
+// Config is what a Controller needs. All fields are required.
+type Config struct {
+	Backend    backend.Backend
+	Settings   func() *fsm.Settings
+	Reserve    func() fsm.Reserve
+	NearlyFull func() bool // the next writes may be refused
+	Paused     func() bool // no write may go into the log
+	Users      string      // worker-users, unless the setting is set
+	Log        *slog.Logger
+}
+
+// A Controller is the part of the decision that a node's clients share. Its methods may be called concurrently.
+type Controller struct {
+	Config
+	hosts    *hosts
+	grants   grants
+	shared   sharedHosts
+	diskFull atomic.Bool
+	waiting  atomic.Int64 // writes
+	users    atomic.Pointer[workerUsers]
+
+	mu     sync.Mutex
+	popped time.Time            // when the last job was let through beyond slowPops
+	logged map[string]time.Time // by message
+}
+
+// New returns a controller. Call Run.
+func New(cfg Config) *Controller {
+	return &Controller{Config: cfg, hosts: newHosts(cfg.Backend, cfg.Settings), logged: map[string]time.Time{}}
+}
+
+// Run keeps the cluster's record of workers' hosts up to date, and forgets what is old, until ctx ends.
+func (c *Controller) Run(ctx context.Context) {
+	const check = 10 * time.Second
+	ticker := time.NewTicker(check)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-c.hosts.entered:
+		case <-ticker.C:
+		case <-ctx.Done():
+			return
+		}
+		c.hosts.record(ctx)
+		c.shared.forget()
+		if !c.Scarce() {
+			c.grants.reset()
+		}
+	}
+}
+
+// SetDiskFull says whether too few nodes have disk space for the log.
+func (c *Controller) SetDiskFull(full bool) { c.diskFull.Store(full) }
+
+// Scarce reports whether the cluster is full, or nearly.
+func (c *Controller) Scarce() bool { return c.diskFull.Load() || c.NearlyFull() }
+
+// limits reports whether a producer's next job might be refused.
+func (c *Controller) limits() bool { return fsm.QueueLimitsOf(c.Settings()) != nil || c.Scarce() }
+
+// HasWorker reports whether an IP address has taken a job lately, at any node.
+func (c *Controller) HasWorker(host string) bool { return c.hosts.has(host) }
+
+// SharedHosts returns some addresses whose jobs have lately had to wait, because they could be a producer's or a worker's.
+func (c *Controller) SharedHosts() []string {
+	if len(c.workerUsers()) > 0 {
+		return nil
+	}
+	return c.shared.recent()
+}
+
+// workerUsers is the parsed form of the setting.
+type workerUsers struct {
+	of    *fsm.Settings
+	names []string
+}
+
+func (c *Controller) workerUsers() []string {
+	settings := c.Settings()
+	if u := c.users.Load(); u != nil && u.of == settings {
+		return u.names
+	}
+	text, set := settings.Get(fsm.WorkerUsers)
+	if !set {
+		text = c.Users
+	}
+	names := strings.Fields(text)
+	c.users.Store(&workerUsers{settings, names})
+	return names
+}
+
+// HoldsJobs reports whether pops have to wait, because little of the reserve is left for what their jobs store.
+func (c *Controller) HoldsJobs() bool { return c.Reserve().Used >= slowPops }
+
+// AdmitsPop reports whether a worker may take a job now. Ready reports whether it would find one, so that workers of
+// empty queues use up no turns.
+func (c *Controller) AdmitsPop(ready func() bool) bool {
+	used := c.Reserve().Used
+	if used < slowPops {
+		return true
+	}
+	c.warn("workers wait, because the cluster is full and has little space for what their jobs store; delete results or finished jobs, or add memory or disk space")
+	if used >= stopPops || !ready() {
+		return false
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if time.Since(c.popped) < popInterval {
+		return false
+	}
+	c.popped = time.Now()
+	return true
+}
+
+// warn logs a message at most once a minute.
+func (c *Controller) warn(message string, attrs ...any) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if time.Since(c.logged[message]) >= time.Minute {
+		c.logged[message] = time.Now()
+		c.Log.Warn(message, attrs...)
+	}
+}
