@@ -20,6 +20,7 @@ import (
 	"github.com/trivetdb/trivet/node/internal/replica"
 	"github.com/trivetdb/trivet/node/internal/store"
 	"github.com/trivetdb/trivet/node/internal/task"
+	"github.com/trivetdb/trivet/node/queues"
 	"github.com/trivetdb/trivet/node/server"
 )
 
@@ -82,7 +83,7 @@ func (b *backups) freeze(ctx context.Context) (*fsm.Frozen, backup.Header, error
 func (b *backups) header(state *fsm.Frozen) backup.Header {
 	return backup.Header{
 		Cluster: b.dir.Identity().Cluster, Index: state.Index(), Time: time.Now().UTC().Truncate(time.Second),
-		Version: b.version, Keys: state.Keys(), Lasting: backup.Lasting(state),
+		Version: b.version, Keys: state.Keys(), Lasting: backup.Lasting(state, queues.IsBookkeeping),
 	}
 }
 

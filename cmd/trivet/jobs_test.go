@@ -43,7 +43,7 @@ func TestJobCommands(t *testing.T) {
 		{"SADD", "_kombu.binding.tasks", "tasks::tasks"},
 		{"COPY", "_kombu.binding.tasks", "_kombu.binding.tasks", "DB", 1},
 		{"RPUSH", "jobs[eu]", "a"},
-		{"LPUSH", "huey.redis.large", "\x80\x05huey.registry\x94\x8c\x07Message\x94\x93\x94(\x8c\x02i1\x94\x8c\x06resize\x94" + strings.Repeat("x", 1e5)},
+		{"LPUSH", "huey.redis.large", "\x80\x05\x8c\rhuey.registry\x94\x8c\x07Message\x94\x93\x94(\x8c\x02i1\x94\x8c\x06resize\x94" + strings.Repeat("x", 1e5)},
 		{"RPUSH", "dramatiq:sums", "m"},
 		{"HSET", "dramatiq:sums.msgs", "m", `{"message_id":"d1","actor_name":"divide","args":[NaN]}`},
 	} {

@@ -192,7 +192,7 @@ func (r *restoring) fromArchive(a *archive.Archive) error {
 	defer data.Close()
 	in, out := io.Pipe()
 	var saving sync.WaitGroup
-	saving.Go(func() { out.CloseWithError(data.Save(out)) })
+	saving.Go(func() { out.CloseWithError(data.Save(out, queues.IsBookkeeping)) })
 	defer saving.Wait()
 	defer in.Close()
 	return r.replaceAll(in)
@@ -257,7 +257,8 @@ func (r *restoring) writeFile(open func() (backup.Data, error)) error {
 		return err
 	}
 	defer data.Close()
-	if err = to.Save(r.cmd.Context(), data.Bytes, data.Save); err == nil {
+	save := func(w io.Writer) error { return data.Save(w, queues.IsBookkeeping) }
+	if err = to.Save(r.cmd.Context(), data.Bytes, save); err == nil {
 		fmt.Fprintf(r.cmd.ErrOrStderr(), "wrote %d keys to %s\n", data.Keys(), to.Name())
 	}
 	return err

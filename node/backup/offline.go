@@ -41,11 +41,11 @@ func (d Data) Keys() int {
 	return view.Keys()
 }
 
-// Save writes the data as a backup.
-func (d Data) Save(w io.Writer) error {
+// Save writes the data as a backup. See Lasting for isBookkeeping.
+func (d Data) Save(w io.Writer, isBookkeeping func(key string) bool) error {
 	view := d.Freeze()
 	defer view.Release()
-	d.Header.Time, d.Header.Keys, d.Header.Lasting, d.Header.Index = d.Time(), view.Keys(), Lasting(view), view.Index()
+	d.Header.Time, d.Header.Keys, d.Header.Lasting, d.Header.Index = d.Time(), view.Keys(), Lasting(view, isBookkeeping), view.Index()
 	head, err := d.Header.Append(nil)
 	if err == nil {
 		_, err = w.Write(head)

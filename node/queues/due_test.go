@@ -79,8 +79,8 @@ func TestDueInAnotherZone(t *testing.T) {
 	s, request := connect(t, cluster.Start(t, 1), ""), all(queues.RunNow, queues.Delayed)
 	request.Due = true
 	s.run("LPUSH huey.redis.app waiting")
-	const in2020 = "\x8c\x08datetimeC\n\x07\xe4\x01\x01\x00\x00\x00\x00\x00\x00"
-	s.do("ZADD", "huey.schedule.app", 1<<33, "\x80\x05Message\x94\x93\x94(\x8c\x01i\x94\x8c\x01n\x94"+in2020)
+	const in2020 = "\x8c\x08datetime\x94\x8c\x08datetime\x94\x93\x94C\n\x07\xe4\x01\x01\x00\x00\x00\x00\x00\x00"
+	s.do("ZADD", "huey.schedule.app", 1<<33, "\x80\x05\x8c\rhuey.registry\x94\x8c\x07Message\x94\x93\x94(\x8c\x01i\x94\x8c\x01n\x94"+in2020)
 	s.act("app", request, 1)
 }
 

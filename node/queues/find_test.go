@@ -76,7 +76,7 @@ func testLookup(s server) {
 
 func (s server) list() (names []string, cut string) {
 	s.Helper()
-	listing, err := new(queues.Finder).List(s.Context(), s.conn.Do)
+	listing, err := new(queues.Finder).Page(s.Context(), s.conn, queues.ListQuery{})
 	s.check(err)
 	for _, q := range listing.Queues {
 		names = append(names, q.Library+" "+q.Name)
@@ -133,7 +133,7 @@ func testReadOnly(s server) {
 		if !strings.Contains(q.ReadOnly, why) || len(q.Actions) > 0 || q.Pausable {
 			s.Errorf("%s: %+v", name, q)
 		}
-		_, err := q.Plan(s.Context(), s.conn, all(queues.Delete, queues.Waiting))
+		_, err := queues.NewPlan(s.Context(), s.conn, q, all(queues.Delete, queues.Waiting))
 		s.fails(err, queues.ErrUnsupported, why)
 	}
 	// The script checks again.
@@ -186,7 +186,7 @@ func TestListsThatResembleLibraries(t *testing.T) {
 	s.run("SADD queues real", "RPUSH queue:real job")
 	for _, key := range []string{"queue:real", "queue:emails", "app:queue:sms", "taskiq_high", "bq:exports", "bull:exports", "queues:exports", "jobs:waiting"} {
 		s.do("RPUSH", key, "job")
-		found, err := new(queues.Finder).List(t.Context(), s.conn.Do)
+		found, err := new(queues.Finder).Page(t.Context(), s.conn, queues.ListQuery{})
 		s.check(err)
 		if rows := slices.DeleteFunc(found.Queues, func(q queues.Queue) bool { return q.Key != key }); len(rows) != 1 {
 			t.Errorf("%s is listed %d times", key, len(rows))

@@ -53,7 +53,7 @@ func testFlows(s server) {
 			end`, 0, c.parentQueue, flows)
 			r := all(queues.Delete, queues.Failed)
 			r.Parents = c.choice
-			plan, err := s.queue("bull:pay").Plan(s.Context(), s.conn, r)
+			plan, err := queues.NewPlan(s.Context(), s.conn, s.queue("bull:pay"), r)
 			if c.parentQueue == "ship" && c.choice == "" {
 				s.fails(err, queues.ErrUnsupported, fmt.Sprint(2*flows, " waiting parents in bull:ship"))
 				continue
@@ -103,7 +103,7 @@ func testFlowEdges(s server) {
 	s.run("FLUSHALL")
 	s.child("q:p", "waiting-children", "")
 	s.child("q:c", "delayed", "q:p")
-	_, err := s.queue("bull:q").Plan(s.Context(), s.conn, named(queues.Delayed, "p", "c"))
+	_, err := queues.NewPlan(s.Context(), s.conn, s.queue("bull:q"), named(queues.Delayed, "p", "c"))
 	s.fails(err, queues.ErrInvalid, "would let it run")
 	s.equal(s.execute(s.plan("bull:q", all(queues.Delete, queues.Delayed))), queues.Progress{Done: 1, Finished: true, Relatives: queues.Relatives{ParentsDeleted: 1}})
 
@@ -134,7 +134,7 @@ func testFlowEdges(s server) {
 // Workers and FlowProducers record no version.
 func testUnversioned(s server) {
 	s.run("HSET bull:q:meta opts.maxLenEvents 100", "HSET bull:q:1 name n ats 1", "HSET bull:q:2 name n ats 1 gid g", "ZADD bull:q:failed 1 1 2 2")
-	_, err := s.queue("bull:q").Plan(s.Context(), s.conn, queues.Request{Action: queues.Pause})
+	_, err := queues.NewPlan(s.Context(), s.conn, s.queue("bull:q"), queues.Request{Action: queues.Pause})
 	s.fails(err, queues.ErrUnsupported, "new Queue(name)")
 	s.equal(s.execute(s.plan("bull:q", all(queues.Retry, queues.Failed))),
 		queues.Progress{Done: 1, Refused: map[string]int64{"it is in a group of BullMQ Pro": 1}, Finished: true})
@@ -246,7 +246,7 @@ func testDeniedParent(s server) {
 	s.run("ACL SETUSER nanny on >secret ~bull:r:* +eval +@read +@write +@connection")
 	nanny, r := connect(s.T, s.nodes, "nanny"), all(queues.Delete, queues.Waiting)
 	r.Parents = queues.DeleteParents
-	_, err := s.queue("bull:r").Plan(s.Context(), nanny.conn, r)
+	_, err := queues.NewPlan(s.Context(), nanny.conn, s.queue("bull:r"), r)
 	s.fails(err, nil, "bull:q:p:dependencies")
 	_, err = s.plan("bull:r", r).Step(s.Context(), nanny.conn)
 	s.fails(err, nil, "NOPERM this user may not run SISMEMBER on the key bull:q:p:dependencies")

@@ -6,14 +6,14 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/trivetdb/trivet/node/queues/internal/catalog"
+	"github.com/trivetdb/trivet/node/queues/internal/model"
+	"github.com/trivetdb/trivet/node/queues/internal/wire"
 )
 
-// SampleInterval is how often a Recorder's methods Discover and Sample are to be called.
-const SampleInterval = 15 * time.Second
-
 const (
-	historySpan = time.Hour
-	maxSamples  = int(historySpan / SampleInterval)
+	maxSamples = int(model.HistorySpan / SampleInterval)
 
 	// These limit a Recorder to about 8 MB.
 	maxRecorded     = 500
@@ -35,14 +35,9 @@ var countedStates = [...]State{Waiting, Running, Delayed, Failed}
 // only History may overlap with itself.
 type Recorder struct {
 	mu     sync.Mutex
-	queues map[queueID]*recording
-	wanted []queueID // the latest last
-	finder Finder
-}
-
-type queueID struct {
-	db            int
-	library, name string
+	queues map[model.QueueID]*recording
+	wanted []model.QueueID // the latest last
+	finder catalog.Client
 }
 
 // A recording is the history of one queue.
@@ -64,21 +59,21 @@ type sample struct {
 
 // Discover looks for new queues.
 func (r *Recorder) Discover(ctx context.Context, do Do) {
-	c := &client{ctx: ctx, Conn: Conn{Do: do}}
-	defer c.leave()
+	c := &wire.Client{Context: ctx, Conn: Conn{Do: do}}
+	defer c.Leave()
 	r.mu.Lock()
 	wanted := slices.Clone(r.wanted)
 	r.mu.Unlock()
 
 	// After an error the known queues stay, and the next call tries again.
-	all, _ := r.finder.ask(c, question{ListQuery: ListQuery{Count: 2 * maxRecorded}})
+	all, _ := r.finder.Ask(c, catalog.Question{ListQuery: ListQuery{Count: 2 * maxRecorded}})
 	var found []Queue
 	for _, id := range wanted {
-		one, _ := r.finder.ask(c, about(id.db, id.name))
-		found = append(found, matching(one.queues(), id.db, id.library, id.name)...)
+		one, _ := r.finder.Ask(c, catalog.About(id.DB, id.Name))
+		found = append(found, catalog.Matching(one.Queues(), id.DB, id.Library, id.Name)...)
 	}
 	first := len(found)
-	found = append(found, all.queues()...)
+	found = append(found, all.Queues()...)
 
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -86,8 +81,8 @@ func (r *Recorder) Discover(ctx context.Context, do Do) {
 }
 
 // want has a queue recorded even if there are too many. The caller holds mu.
-func (r *Recorder) want(id queueID) {
-	if len(id.library)+len(id.name) <= maxRecordedName && !slices.Contains(r.wanted, id) {
+func (r *Recorder) want(id model.QueueID) {
+	if len(id.Library)+len(id.Name) <= maxRecordedName && !slices.Contains(r.wanted, id) {
 		r.wanted = append(r.wanted[max(len(r.wanted)+1-maxWanted, 0):], id)
 	}
 }
@@ -96,13 +91,13 @@ func (r *Recorder) want(id queueID) {
 // If there are too many, the first so many and queues of libraries go before plain lists and streams, and those before
 // queues that are gone. The caller holds mu.
 func (r *Recorder) track(found []Queue, first int, now time.Time) {
-	old, kept := r.queues, make(map[queueID]*recording, len(r.queues))
+	old, kept := r.queues, make(map[model.QueueID]*recording, len(r.queues))
 	for _, plain := range []bool{false, true} {
 		for i, q := range found {
-			if (q.unknown() && i >= first) != plain || len(kept) == maxRecorded || len(q.Name) > maxRecordedName {
+			if (q.Plain() && i >= first) != plain || len(kept) == maxRecorded || len(q.Name) > maxRecordedName {
 				continue
 			}
-			id := queueID{q.DB, q.Library, q.Name}
+			id := model.QueueID{DB: q.DB, Library: q.Library, Name: q.Name}
 			rec := old[id]
 			if rec == nil {
 				rec = new(recording)
@@ -111,7 +106,7 @@ func (r *Recorder) track(found []Queue, first int, now time.Time) {
 		}
 	}
 	for id, rec := range old {
-		if len(kept) < maxRecorded && now.Sub(rec.seen) < historySpan {
+		if len(kept) < maxRecorded && now.Sub(rec.seen) < model.HistorySpan {
 			kept[id] = rec
 		}
 	}
@@ -125,28 +120,28 @@ func (r *Recorder) Sample(ctx context.Context, do Do) {
 	r.mu.Unlock()
 
 	var reads [][]string
-	c := &client{ctx: ctx, Conn: Conn{Do: func(ctx context.Context, args ...any) (any, error) {
+	c := &wire.Client{Context: ctx, Conn: Conn{Do: func(ctx context.Context, args ...any) (any, error) {
 		if args[0] != "SELECT" {
-			reads = append(reads, texts(args))
+			reads = append(reads, wire.Texts(args))
 		}
 		return do(ctx, args...)
 	}}}
-	defer c.leave()
+	defer c.Leave()
 	for _, rec := range recorded {
 		r.mu.Lock()
 		q := rec.queue
 		r.mu.Unlock()
 
-		c.db = q.DB
+		c.DB = q.DB
 		s := sample{at: time.Now().Unix()}
 		var used [len(countedStates)][][]string
 		for i, state := range countedStates {
 			reads, s.counts[i] = nil, math.NaN()
-			if n, ok := q.sampleCount(c, state); ok {
+			if n, ok := sampleCount(&q, c, state); ok {
 				s.counts[i], used[i] = float64(n), reads
 			}
 		}
-		s.in, s.out = q.sampleRates(c)
+		s.in, s.out = sampleRates(&q, c)
 
 		r.mu.Lock()
 		rec.add(s)
@@ -155,30 +150,30 @@ func (r *Recorder) Sample(ctx context.Context, do Do) {
 	}
 }
 
-func (q *Queue) sampleCount(c *client, s State) (int64, bool) {
-	p, ok := q.places[s]
+func sampleCount(q *Queue, c *wire.Client, s State) (int64, bool) {
+	p, ok := q.Places[s]
 	if !ok {
 		return 0, false
 	}
-	n, err := p.count(c)
+	n, err := p.Count(c)
 	return n, err == nil
 }
 
 // sampleRates returns In and Out, or NaN.
-func (q *Queue) sampleRates(c *client) (in, out float64) {
+func sampleRates(q *Queue, c *wire.Client) (in, out float64) {
 	in, out = math.NaN(), math.NaN()
 	if q.Key == "" {
 		return in, out
 	}
 	var total flow
-	for _, key := range q.flowKeys() {
-		f, err := c.flow(key) // 0 for a queue that has not changed for a long time
+	for _, key := range flowKeys(q) {
+		f, err := readFlow(c, key) // 0 for a queue that has not changed for a long time
 		if err != nil {
 			return in, out
 		}
 		total.add(f)
 	}
-	if in = total.in; q.removesTaken(c) {
+	if in = total.in; removesTaken(q, c) {
 		out = total.out
 	}
 	return in, out
@@ -196,10 +191,10 @@ func (rec *recording) add(s sample) {
 // none of it, and does not say which.
 func (r *Recorder) History(db int, library, name string, span time.Duration, allowed func(command []string) bool) *History {
 	r.mu.Lock()
-	rec := r.queues[queueID{db, library, name}]
+	rec := r.queues[model.QueueID{DB: db, Library: library, Name: name}]
 	if rec == nil {
 		if span > drainWindow { // a list of queues asks for that much of each
-			r.want(queueID{db, library, name})
+			r.want(model.QueueID{DB: db, Library: library, Name: name})
 		}
 		r.mu.Unlock()
 		return nil
@@ -207,7 +202,7 @@ func (r *Recorder) History(db int, library, name string, span time.Duration, all
 	samples, reads, key := slices.Clone(rec.samples), rec.reads, rec.queue.Key
 	r.mu.Unlock()
 
-	since := time.Now().Add(-min(span, historySpan)).Unix()
+	since := time.Now().Add(-min(span, model.HistorySpan)).Unix()
 	samples = withGaps(slices.DeleteFunc(samples, func(s sample) bool { return s.at < since }))
 	h, visible := &History{Times: make([]int64, len(samples))}, false
 	for i, s := range samples {

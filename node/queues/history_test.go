@@ -7,6 +7,9 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/trivetdb/trivet/node/queues/internal/model"
+	"github.com/trivetdb/trivet/node/queues/internal/wire"
 )
 
 // listServer is a server with these lists in database 0, each of length 1.
@@ -46,7 +49,7 @@ func TestRecorderLimits(t *testing.T) {
 			}
 		}
 		run(2 * time.Hour)
-		if n := len(r.queues[queueID{0, "list", "a"}].samples); n != maxSamples {
+		if n := len(r.queues[model.QueueID{Library: "list", Name: "a"}].samples); n != maxSamples {
 			t.Errorf("%d samples are kept", n)
 		}
 
@@ -58,11 +61,11 @@ func TestRecorderLimits(t *testing.T) {
 		}
 
 		names = nil // as for an empty list
-		run(historySpan / 2)
+		run(model.HistorySpan / 2)
 		if r.History(0, "list", "a", time.Minute, anything) == nil {
 			t.Error("a list is forgotten as soon as it is empty")
 		}
-		run(historySpan)
+		run(model.HistorySpan)
 		if len(r.queues) > 0 {
 			t.Error("a list that is gone is never forgotten")
 		}
@@ -82,10 +85,10 @@ func TestRecorderLimits(t *testing.T) {
 
 func TestPausedQueueDoesNotDrain(t *testing.T) {
 	names, scans := []any{}, 0
-	c := &client{ctx: t.Context(), Conn: Conn{Do: listServer(&names, &scans, 0)}}
+	c := &wire.Client{Context: t.Context(), Conn: Conn{Do: listServer(&names, &scans, 0)}}
 	for _, paused := range []bool{false, true} {
 		q := Queue{Waiting: new(int64(10)), In: new(1.0), Out: new(3.0), Paused: &paused}
-		if q.estimateDrain(c); paused != (q.Drain == nil) || !paused && *q.Drain != 5 {
+		if estimateDrain(&q, c); paused != (q.Drain == nil) || !paused && *q.Drain != 5 {
 			t.Errorf("paused is %v, and Drain %v", paused, q.Drain)
 		}
 	}

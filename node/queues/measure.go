@@ -6,30 +6,35 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/trivetdb/trivet/node/queues/internal/message"
+	"github.com/trivetdb/trivet/node/queues/internal/model"
+	"github.com/trivetdb/trivet/node/queues/internal/place"
+	"github.com/trivetdb/trivet/node/queues/internal/wire"
 )
 
 // measureAll reads the types of many keys in one round trip. Most keys of most queues are missing.
-func measureAll(c *client, all []Queue, known *census) error {
+func measureAll(c *wire.Client, all []Queue, known *model.ClientList) error {
 	const together = 100
-	defer func() { c.types = nil }()
+	defer func() { c.Types = nil }()
 	for len(all) > 0 {
 		var commands [][]any
 		n := 0
-		for c.db = all[0].DB; n < min(len(all), together) && all[n].DB == c.db; n++ {
-			for state, p := range all[n].places {
+		for c.DB = all[0].DB; n < min(len(all), together) && all[n].DB == c.DB; n++ {
+			for state, p := range all[n].Places {
 				for _, s := range p {
-					if state != Deferred && s.results == nil { // those are repeated, or not counted
-						commands = append(commands, []any{"TYPE", s.key})
+					if state != Deferred && s.Results == nil { // those are repeated, or not counted
+						commands = append(commands, []any{"TYPE", s.Key})
 					}
 				}
 			}
 		}
-		if err := c.prefetch(slices.DeleteFunc(commands, func(args []any) bool { return args[1] == "" })); err != nil {
+		if err := c.Prefetch(slices.DeleteFunc(commands, func(args []any) bool { return args[1] == "" })); err != nil {
 			return err
 		}
-		c.types, c.fetched = c.fetched, nil
+		c.Types, c.Fetched = c.Fetched, nil
 		for i := range n {
-			if err := all[i].measure(c, known); err != nil {
+			if err := measure(&all[i], c, known); err != nil {
 				return err
 			}
 		}
@@ -39,109 +44,101 @@ func measureAll(c *client, all []Queue, known *census) error {
 }
 
 // measure fills in the numbers, and what can be done. What the user may not read stays nil.
-// Workers and Drain need a census; metrics have no use for them.
-func (q *Queue) measure(c *client, known *census) error {
-	c.db, c.queue = q.DB, q
+// Workers and Drain need a list of clients; metrics have no use for them.
+func measure(q *Queue, c *wire.Client, known *model.ClientList) error {
+	c.DB = q.DB
 	q.States, q.Actions = []State{}, map[State][]Action{}
 	busy := map[string]int64{} // waiting jobs by key
-	for _, state := range states {
-		p, total := q.places[state], int64(0)
+	for _, state := range model.States {
+		p, total := q.Places[state], int64(0)
 		var err error
 		for i := 0; i < len(p) && err == nil; i++ {
 			var n int64
-			n, err = q.countChecked(c, &p[i])
-			if total += n; state == Waiting && n > 0 && p[i].key != "" {
-				busy[p[i].key] = n
+			n, err = countChecked(q, c, &p[i])
+			if total += n; state == Waiting && n > 0 && p[i].Key != "" {
+				busy[p[i].Key] = n
 			}
 		}
 		switch {
-		case p == nil, errors.Is(err, errNotKept):
+		case p == nil, errors.Is(err, place.ErrNotKept):
 			continue
 		case err == nil:
-			*q.number(state) = &total
-		case !denied(err) && err != errUncounted:
+			*q.Number(state) = &total
+		case !wire.Denied(err) && err != place.ErrUncounted:
 			return err
 		}
-		if p[0].read != nil {
+		if p[0].Read != nil {
 			q.States = append(q.States, state)
 		}
 	}
-	if inspect := q.library.inspect; inspect != nil {
-		if err := inspect(c, q); err != nil && !replied(err) {
+	if inspect := q.Lib.Inspect; inspect != nil {
+		if err := inspect(c, q); err != nil && !wire.Replied(err) {
 			return err
 		}
 	}
-	if known != nil && q.library.workers != nil {
-		workers, err := q.library.workers(c, q, known)
+	if known != nil && q.Lib.Workers != nil {
+		workers, err := q.Lib.Workers(c, q, known)
 		if err == nil {
 			q.Workers = new(int64(len(workers)))
-		} else if !replied(err) && !errors.Is(err, ErrUnsupported) {
+		} else if !wire.Replied(err) && !errors.Is(err, ErrUnsupported) {
 			return err
 		}
 	}
-	q.offerActions()
-	q.Editable, q.Schedules = q.library.edit != nil && slices.Contains(q.Actions[Failed], Retry), q.library.schedulers != nil
+	offerActions(q)
+	q.Editable, q.Schedules = q.Lib.Edit != nil && slices.Contains(q.Actions[Failed], Retry), q.Lib.Schedulers != nil
 	if q.Key != "" {
-		q.measureFlow(c, busy)
-		if err := q.measureLimit(c); err != nil {
+		measureFlow(q, c, busy)
+		if err := q.MeasureLimit(c); err != nil {
 			return err
 		}
 	}
-	q.measureOverdue(c)
+	measureOverdue(q, c)
+	if refine := q.Lib.Refine; refine != nil {
+		refine(c, q, busy)
+	}
 	if known != nil {
-		q.estimateDrain(c)
+		estimateDrain(q, c)
 	}
 	return nil
 }
 
 // countChecked counts the jobs of a source. A key of an unexpected type makes the queue read-only.
-func (q *Queue) countChecked(c *client, s *source) (int64, error) {
-	if s.kind == "" {
-		return s.count(c)
+func countChecked(q *Queue, c *wire.Client, s *place.Source) (int64, error) {
+	if s.Kind == "" {
+		return s.Count(c)
 	}
-	kind, err := c.text("TYPE", s.key)
+	kind, err := c.Text("TYPE", s.Key)
 	switch {
-	case denied(err): // the count may come from elsewhere
-		return s.count(c)
+	case wire.Denied(err): // the count may come from elsewhere
+		return s.Count(c)
 	case err != nil:
 		return 0, err
 	case kind == "none":
 		return 0, nil
-	case !s.accepts(kind) && q.ReadOnly == "":
+	case !s.Accepts(kind) && q.ReadOnly == "":
 		q.ReadOnly = fmt.Sprintf("%s is read-only: trivet does not recognize its layout, in which %s is a %s",
-			printable(q.Name), printable(s.key), typeName(kind))
+			message.Printable(q.Name), message.Printable(s.Key), message.TypeName(kind))
 	}
-	return s.count(c)
+	return s.Count(c)
 }
 
-func (q *Queue) offerActions() {
-	l := q.library
-	if q.ReadOnly == "" && l.ids && l.script == "" {
-		q.ReadOnly = q.keptApart().Error()
+func offerActions(q *Queue) {
+	l := q.Lib
+	if q.ReadOnly == "" && l.IDs && l.Script == "" {
+		q.ReadOnly = q.KeptApart().Error()
 	}
 	if q.ReadOnly != "" {
 		return
 	}
-	q.Pausable = l.pauses && q.unpausable == ""
+	q.Pausable = l.Pauses && q.Unpausable == ""
 	for _, state := range q.States {
-		actions := slices.Clone(l.actions[state])
+		actions := slices.Clone(l.Actions[state])
 		if state == Waiting && q.Whole() {
 			actions = []Action{Delete, Move}
 		}
 		if len(actions) > 0 {
 			q.Actions[state] = actions
 		}
-	}
-}
-
-// pausedBy returns an inspect function for a library that pauses a queue by setting a key.
-func pausedBy(key func(*Queue) string) func(*client, *Queue) error {
-	return func(c *client, q *Queue) error {
-		n, err := c.integer("EXISTS", key(q))
-		if err == nil {
-			q.Paused = new(n > 0)
-		}
-		return err
 	}
 }
 
@@ -156,11 +153,11 @@ type flow struct {
 	oldest         float64 // seconds
 }
 
-func (c *client) flow(key string) (flow, error) {
-	v, err := c.call("QUEUE", "INFO", key)
-	fields := pairs(v)
+func readFlow(c *wire.Client, key string) (flow, error) {
+	v, err := c.Call("QUEUE", "INFO", key)
+	fields := wire.Pairs(v)
 	field := func(name string) float64 {
-		n, _ := decimal(fields[name])
+		n, _ := wire.Decimal(fields[name])
 		return n
 	}
 	return flow{v != nil, field("added-per-second"), field("removed-per-second"), field("added"), field("removed"), field("oldest-ms") / 1000}, err
@@ -173,30 +170,30 @@ func (f *flow) add(other flow) {
 
 // flowKeys returns the keys whose flows add up to that of the queue. Jobs with a priority never
 // pass through Key.
-func (q *Queue) flowKeys() []string {
+func flowKeys(q *Queue) []string {
 	keys := []string{q.Key}
-	for _, s := range q.places[Waiting] {
-		if s.key != q.Key && (q.library == celery || s.part == "prioritized") {
-			keys = append(keys, s.key)
+	for _, s := range q.Places[Waiting] {
+		if s.Direct {
+			keys = append(keys, s.Key)
 		}
 	}
 	return keys
 }
 
 // removesTaken reports whether jobs leave Key when they are taken, which a stream's usually do not.
-func (q *Queue) removesTaken(c *client) bool {
-	kind, _ := c.text("TYPE", q.Key)
-	return kind != "stream" || q.deletes
+func removesTaken(q *Queue, c *wire.Client) bool {
+	kind, _ := c.Text("TYPE", q.Key)
+	return kind != "stream" || q.Deletes
 }
 
 // measureFlow fills in the rates and the age of the oldest job. Busy are the keys at which jobs wait.
-func (q *Queue) measureFlow(c *client, busy map[string]int64) {
+func measureFlow(q *Queue, c *wire.Client, busy map[string]int64) {
 	var total flow
 	var observed *float64 // the age that the node has seen
 	sawAll := true        // it has seen each waiting job arrive
-	summed := q.flowKeys()
+	summed := flowKeys(q)
 	for _, key := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(summed, slices.Collect(maps.Keys(busy)))))) {
-		f, _ := c.flow(key) // other servers than trivet do not know
+		f, _ := readFlow(c, key) // other servers than trivet do not know
 		if slices.Contains(summed, key) {
 			total.add(f)
 		}
@@ -204,8 +201,8 @@ func (q *Queue) measureFlow(c *client, busy map[string]int64) {
 			observed = &f.oldest
 		}
 	}
-	if q.added, q.removed = total.added, total.removed; total.known {
-		if q.In = &total.in; q.removesTaken(c) {
+	if q.Added, q.Removed = total.added, total.removed; total.known {
+		if q.In = &total.in; removesTaken(q, c) {
 			q.Out = &total.out
 		}
 	}
@@ -213,21 +210,18 @@ func (q *Queue) measureFlow(c *client, busy map[string]int64) {
 	case q.Waiting == nil:
 	case *q.Waiting == 0:
 		q.Oldest = new(float64)
-	case q.library.stampsOnce && sawAll && observed != nil:
-		q.Oldest = new(min(q.oldest(c, observed), *observed))
+	case q.Lib.StampsOnce && sawAll && observed != nil:
+		q.Oldest = new(min(oldest(q, c, observed), *observed))
 	default:
-		q.Oldest = new(q.oldest(c, observed))
-	}
-	if key := q.prefix + "prioritized"; q.Oldest != nil && q.library == bullMQ && busy[key] > 0 {
-		*q.Oldest = max(*q.Oldest, lowestPriorityAge(c, q.prefix))
+		q.Oldest = new(oldest(q, c, observed))
 	}
 }
 
 // oldest returns the age of the first waiting job in seconds. Scalers such as KEDA fail on null,
 // so there is always a number.
-func (q *Queue) oldest(c *client, observed *float64) float64 {
-	if jobs, err := q.jobs(c, Waiting, 1); err == nil && len(jobs) == 1 && jobs[0].At > 0 {
-		if age := float64(time.Now().UnixMilli())/1000 - jobs[0].At; age > -1 || observed == nil || !q.removesTaken(c) { // or it was promoted early
+func oldest(q *Queue, c *wire.Client, observed *float64) float64 {
+	if jobs, err := q.First(c, Waiting, 1); err == nil && len(jobs) == 1 && jobs[0].At > 0 {
+		if age := float64(time.Now().UnixMilli())/1000 - jobs[0].At; age > -1 || observed == nil || !removesTaken(q, c) { // or it was promoted early
 			return max(age, 0)
 		}
 	}
@@ -238,24 +232,68 @@ func (q *Queue) oldest(c *client, observed *float64) float64 {
 }
 
 // measureOverdue counts a delayed job as waiting from its time on. Only workers move it, and they may all be gone.
-func (q *Queue) measureOverdue(c *client) {
-	if q.Delayed != nil && q.isAll() {
+func measureOverdue(q *Queue, c *wire.Client) {
+	if q.Delayed != nil && q.IsAll() {
 		q.Oldest = new(float64)
 	}
-	q.noteOverdue(c, Delayed, q.Delayed)
-	q.noteOverdue(c, Running, q.Running) // a reservation that has expired
+	noteOverdue(q, c, Delayed, q.Delayed)
+	noteOverdue(q, c, Running, q.Running) // a reservation that has expired
 }
 
-func (q *Queue) noteOverdue(c *client, state State, jobs *int64) {
-	for _, s := range q.places[state] {
-		if s.due == nil || q.Oldest == nil || jobs == nil || *jobs == 0 {
+func noteOverdue(q *Queue, c *wire.Client, state State, jobs *int64) {
+	for _, s := range q.Places[state] {
+		if s.Due == nil || q.Oldest == nil || jobs == nil || *jobs == 0 {
 			continue
 		}
-		first, _ := s.read(c, position{}, 1, false) // it may be too large, like the first waiting job
+		first, _ := s.Read(c, place.Position{}, 1, false) // it may be too large, like the first waiting job
 		for _, e := range first {
-			if due := s.due(e); due > 1e9 { // a lower score is no date
+			if due := s.Due(e); due > 1e9 { // a lower score is no date
 				*q.Oldest = max(*q.Oldest, float64(time.Now().UnixMilli())/1000-due)
 			}
 		}
 	}
 }
+
+// estimateDrain sets Drain from the other numbers.
+func estimateDrain(q *Queue, c *wire.Client) {
+	if q.Waiting == nil {
+		return
+	}
+	if *q.Waiting == 0 {
+		q.Drain = new(float64)
+		return
+	}
+	if q.Paused != nil && *q.Paused || q.Workers != nil && *q.Workers == 0 && q.Lib != nil && q.Lib.IDs {
+		return
+	}
+	h, _ := q.HistoryOver(c, drainWindow) // without it, the rates decide
+	rate := fallRate(h, float64(*q.Waiting), time.Now())
+	if rate == 0 && q.In != nil && q.Out != nil {
+		rate = *q.Out - *q.In
+	}
+	if rate > 0 {
+		seconds := float64(*q.Waiting) / rate
+		q.Drain = &seconds
+	}
+}
+
+// fallRate returns by how many jobs per second the backlog has shrunk since its peak, or 0.
+// Unlike Out minus In, that is right soon after a burst of jobs, and works for streams and for
+// queues that are spread over several keys.
+func fallRate(h History, waiting float64, now time.Time) float64 {
+	peak, at := waiting, int64(0)
+	for i, n := range h.Waiting {
+		if n != nil && *n >= peak && i < len(h.Times) {
+			peak, at = *n, h.Times[i]
+		}
+	}
+	// Times are whole seconds, by the node's clock, so a short interval says little.
+	elapsed := now.Sub(time.Unix(at, 0))
+	if elapsed < SampleInterval/3 {
+		return 0
+	}
+	return (peak - waiting) / elapsed.Seconds()
+}
+
+// drainWindow is how far back the estimate of Drain looks. It is the window of In and Out too.
+const drainWindow = time.Minute

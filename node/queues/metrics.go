@@ -13,6 +13,11 @@ import (
 	"unicode/utf8"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/trivetdb/trivet/node/queues/internal/catalog"
+	"github.com/trivetdb/trivet/node/queues/internal/libraries"
+	"github.com/trivetdb/trivet/node/queues/internal/model"
+	"github.com/trivetdb/trivet/node/queues/internal/wire"
 )
 
 var (
@@ -37,11 +42,11 @@ const scrapeTime = 5 * time.Second
 // It shows those near a limit, and those with the longest wait.
 type Collector struct {
 	Do     func() Do
-	finder Finder
+	finder catalog.Client
 
 	mu     sync.Mutex
 	cursor string
-	shown  []finding
+	shown  []model.Finding
 }
 
 // Describe implements prometheus.Collector.
@@ -59,10 +64,10 @@ func (c *Collector) Collect(ch chan<- prometheus.Metric) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), scrapeTime)
 	defer cancel()
-	for _, q := range c.choose(&client{ctx: ctx, Conn: Conn{Do: do}}) {
+	for _, q := range c.choose(&wire.Client{Context: ctx, Conn: Conn{Do: do}}) {
 		names := []string{strconv.Itoa(q.DB), q.Library, labelValue(q.Name)}
 		for _, s := range countedStates {
-			if n := *q.number(s); n != nil {
+			if n := *q.Number(s); n != nil {
 				ch <- prometheus.MustNewConstMetric(jobsDesc, prometheus.GaugeValue, float64(*n), append([]string{string(s)}, names...)...)
 			}
 		}
@@ -73,40 +78,40 @@ func (c *Collector) Collect(ch chan<- prometheus.Metric) {
 			ch <- prometheus.MustNewConstMetric(limitDesc, prometheus.GaugeValue, q.Limit.Used, names...)
 		}
 		if q.Key != "" {
-			ch <- prometheus.MustNewConstMetric(addedDesc, prometheus.CounterValue, q.added, names...)
-			ch <- prometheus.MustNewConstMetric(removedDesc, prometheus.CounterValue, q.removed, names...)
+			ch <- prometheus.MustNewConstMetric(addedDesc, prometheus.CounterValue, q.Added, names...)
+			ch <- prometheus.MustNewConstMetric(removedDesc, prometheus.CounterValue, q.Removed, names...)
 		}
 	}
 }
 
 // choose returns the queues to show, with their numbers. One that cannot be read is left out.
-func (c *Collector) choose(conn *client) (all []Queue) {
-	defer conn.leave()
+func (c *Collector) choose(conn *wire.Client) (all []Queue) {
+	defer conn.Leave()
 	c.mu.Lock()
 	cursor, shown := c.cursor, c.shown
 	c.mu.Unlock()
-	page, err := c.finder.ask(conn, question{ListQuery: ListQuery{Cursor: cursor, Count: 2 * maxShown}})
+	page, err := c.finder.Ask(conn, catalog.Question{ListQuery: ListQuery{Cursor: cursor, Count: 2 * maxShown}})
 	if err != nil {
 		return nil // the next scrape may tell
 	}
-	first, afterStart := parseID(cursor)
-	end, beforeEnd := parseID(page.next)
+	first, afterStart := libraries.ParseID(cursor)
+	end, beforeEnd := libraries.ParseID(page.Next)
 	for _, f := range shown {
-		if afterStart && f.less(first) || beforeEnd && !f.less(end) {
-			page.found = append(page.found, f)
+		if afterStart && f.Less(first) || beforeEnd && !f.Less(end) {
+			page.Found = append(page.Found, f)
 		}
 	}
-	findings := map[string]finding{}
-	for i, q := range page.queues() {
-		if conn.db = q.DB; q.unknown() && (q.measureLimit(conn) != nil || q.Limit == nil) {
+	findings := map[string]model.Finding{}
+	for i, q := range page.Queues() {
+		if conn.DB = q.DB; q.Plain() && (q.MeasureLimit(conn) != nil || q.Limit == nil) {
 			continue
 		}
-		if q.measure(conn, nil) == nil {
-			all, findings[q.ID] = append(all, q), page.found[i]
+		if measure(&q, conn, nil) == nil {
+			all, findings[q.ID] = append(all, q), page.Found[i]
 		}
 	}
 	wait := func(q Queue) float64 {
-		if q.Limit != nil && q.Limit.Used >= nearLimit {
+		if q.Limit != nil && q.Limit.Used >= model.NearLimit {
 			return math.Inf(1)
 		}
 		return *cmp.Or(q.Oldest, new(float64))
@@ -118,7 +123,7 @@ func (c *Collector) choose(conn *client) (all []Queue) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.cursor, c.shown = page.next, shown
+	c.cursor, c.shown = page.Next, shown
 	return all
 }
 
@@ -130,6 +135,3 @@ func labelValue(name string) string {
 	}
 	return name
 }
-
-// unknown reports whether no library is known of the queue.
-func (q *Queue) unknown() bool { return q.Library == "list" || q.Library == "stream" }

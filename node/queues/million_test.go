@@ -16,7 +16,7 @@ func TestMillion(t *testing.T) {
 	s.run("CONFIG SET work-limit 20m")
 	q := s.queue("bull:mail")
 	s.same(labels(s.page(q, queues.Query{State: queues.Failed, Offset: jobs - 3}).Jobs), ids(3, 1))
-	plan, err := q.Plan(t.Context(), s.conn, all(queues.Retry, queues.Failed))
+	plan, err := queues.NewPlan(t.Context(), s.conn, q, all(queues.Retry, queues.Failed))
 	s.check(err)
 	s.equal(plan.Count, jobs)
 	s.equal(s.execute(plan), queues.Progress{Done: jobs, Finished: true})

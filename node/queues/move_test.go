@@ -56,7 +56,7 @@ func testSharedSets(s server) {
 	names, _ := s.list()
 	s.same(names, []string{"sidekiq *", "sidekiq default"})
 	s.equal(s.peek("default", queues.Query{State: queues.Delayed, Count: 1}), "[j1 j3]")
-	_, err := s.queue("default").Plan(s.Context(), s.conn, queues.Request{Action: queues.Delete, State: queues.Delayed, IDs: []string{"j0"}})
+	_, err := queues.NewPlan(s.Context(), s.conn, s.queue("default"), queues.Request{Action: queues.Delete, State: queues.Delayed, IDs: []string{"j0"}})
 	s.fails(err, queues.ErrNotFound, "does not belong to default")
 	r := all(queues.RunNow, queues.Delayed)
 	r.Limit = 1

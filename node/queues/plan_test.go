@@ -175,10 +175,10 @@ func testRequests(s server) {
 		{all(queues.Delete, queues.Running), queues.ErrUnsupported, "running jobs"},
 		{queues.Request{Action: queues.RunNow, State: queues.Delayed, IDs: []string{"parent"}}, queues.ErrNotFound, "waits for other jobs"},
 	} {
-		_, err := s.queue("bull:mail").Plan(s.Context(), s.conn, c.r)
+		_, err := queues.NewPlan(s.Context(), s.conn, s.queue("bull:mail"), c.r)
 		s.fails(err, c.kind, c.text)
 	}
-	_, err := s.queue("plain").Plan(s.Context(), s.conn, queues.Request{Action: queues.Pause})
+	_, err := queues.NewPlan(s.Context(), s.conn, s.queue("plain"), queues.Request{Action: queues.Pause})
 	s.fails(err, queues.ErrUnsupported, "cannot be paused")
 	s.act("bull:mail", all(queues.RunNow, queues.Delayed), 0)
 	plan := s.plan("bull:mail", retry(func(r *queues.Request) { r.IDs = []string{"0000002", "7", "0000002"} }))
@@ -245,7 +245,7 @@ func testAtomic(s server) {
 	s.run("ACL SETUSER clerk -hgetall")
 	r := all(queues.Delete, queues.Waiting)
 	r.Search = "0"
-	_, err = clerk.queue("bull:mail").Plan(s.Context(), clerk.conn, r)
+	_, err = queues.NewPlan(s.Context(), clerk.conn, clerk.queue("bull:mail"), r)
 	s.fails(err, nil, "NOPERM")
 
 	log, err := os.ReadFile(s.node.Log)

@@ -29,7 +29,7 @@ func testResults(s server) {
 		cursor = page.Next
 	}
 	s.equal(fmt.Sprint(len(seen), listed), "800 800")
-	plan, err := q.Plan(s.Context(), s.conn, queues.Request{Action: queues.Retry, State: queues.Failed, All: true})
+	plan, err := queues.NewPlan(s.Context(), s.conn, q, queues.Request{Action: queues.Retry, State: queues.Failed, All: true})
 	s.check(err)
 	s.run(`SET celery-task-meta-10 {"status":"SUCCESS"}`)
 	for progress := (queues.Progress{}); !progress.Finished; {
@@ -42,19 +42,19 @@ func testResults(s server) {
 	s.run("FLUSHALL", "SADD _kombu.binding.x #:^.*?$:any", "SADD _kombu.binding.y web::b")
 	for key, refusal := range map[string]string{"b": "no such failure", "web": "may have run in another queue"} {
 		s.run(`SET celery-task-meta-1 {"status":"FAILURE","name":"t","args":[],"kwargs":{},"queue":"` + key + `"}`)
-		_, err = s.queue("any").Plan(s.Context(), s.conn, all(queues.Retry, queues.Failed))
+		_, err = queues.NewPlan(s.Context(), s.conn, s.queue("any"), all(queues.Retry, queues.Failed))
 		s.fails(err, nil, refusal)
 	}
 	s.run(`SET celery-task-meta-2 {"status":"FAILURE","result":{"exc_type":"E"},"name":"t","args":[],"kwargs":{},"queue":"b"}`)
 	for range 2 { // the worker drops it
 		named := queues.Request{Action: queues.Retry, State: queues.Failed, IDs: []string{"2"}}
 		s.act("b", named, 1)
-		_, err = s.queue("b").Plan(s.Context(), s.conn, named)
+		_, err = queues.NewPlan(s.Context(), s.conn, s.queue("b"), named)
 		s.fails(err, nil, "retried already")
 		s.run("DEL b")
 	}
 	s.run("SADD shop__kombu.binding.b b::b", `SET celery-task-meta-1 {"status":"FAILURE","name":"t","args":[],"kwargs":{},"queue":"b"}`)
-	_, err = s.queue("b").Plan(s.Context(), s.conn, all(queues.Retry, queues.Failed))
+	_, err = queues.NewPlan(s.Context(), s.conn, s.queue("b"), all(queues.Retry, queues.Failed))
 	s.fails(err, nil, "may also be those of shop_b")
 }
 
@@ -80,12 +80,12 @@ func testSlowScan(s server) {
 	for range 200 {
 		ctx, cancel := context.WithCancel(s.Context())
 		pages := 0
-		all, _ := finder.Find(ctx, scanning(func() {
+		all, _ := finder.Page(ctx, queues.Conn{Do: scanning(func() {
 			if pages++; pages == 3 {
 				cancel()
 			}
-		}))
-		if cancel(); len(all) == 1 {
+		})}, queues.ListQuery{})
+		if cancel(); len(all.Queues) == 1 {
 			return
 		}
 	}

@@ -180,7 +180,7 @@ func (s server) waiting(name string) []string {
 
 func (s server) plan(name string, r queues.Request) *queues.Plan {
 	s.Helper()
-	p, err := s.queue(name).Plan(s.Context(), s.conn, r)
+	p, err := queues.NewPlan(s.Context(), s.conn, s.queue(name), r)
 	s.check(err)
 	return p
 }
@@ -215,7 +215,7 @@ func (s server) move(from, to string, limit int64) (*queues.Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	return q.Plan(s.Context(), s.conn, queues.Request{Action: queues.Move, State: queues.Waiting, All: true, Limit: limit, To: &destination})
+	return queues.NewPlan(s.Context(), s.conn, q, queues.Request{Action: queues.Move, State: queues.Waiting, All: true, Limit: limit, To: &destination})
 }
 
 func (s server) mustMove(from, to string, limit, want int64) {

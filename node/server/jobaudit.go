@@ -12,7 +12,7 @@ import (
 // The node logs them itself, so the log has the real user and result whichever client sent them.
 const jobActionMark = "-- trivet job action\n"
 
-// jobActionFields name the first arguments of such a script; see node/queues/lua/prelude.lua.
+// jobActionFields name the first arguments of such a script; see node/queues/internal/action/prelude.lua.
 var jobActionFields = [...]string{"action", "library", "queue", "state", "ids", "to"}
 
 // maxJobActionField limits a field in the log, in bytes.

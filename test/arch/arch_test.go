@@ -20,11 +20,15 @@ const (
 	root   = "../.."
 	module = "github.com/trivetdb/trivet"
 	cli    = "cmd/trivet/internal/"
+	jobs   = "node/queues/internal/"
 	front  = "node/server/internal/"
 )
 
 // basics are what the parts of a node share. No part imports another, save for these.
 var basics = []string{"node/internal/codec", "node/internal/cold", "node/internal/consensus", "node/internal/consensus/...", "node/internal/peer", "node/internal/pressure", "node/internal/task", "node/internal/backend", "node/internal/store", "node/internal/tick"}
+
+// jobBasics are what the parts of node/queues share.
+var jobBasics = []string{jobs + "message", jobs + "model", jobs + "payload", jobs + "pickle", jobs + "place", jobs + "wire", "fsm/spec", "resp"}
 
 // arrows say what the packages may import of this module. A pattern that ends
 // with /... means what lies below.
@@ -64,7 +68,15 @@ var arrows = append(machineArrows, []arrow{
 	{[]string{"node/internal/replication"}, []string{"node/backup", "node/internal/pressure", "node/internal/psync", "node/internal/task", "node/internal/backend", "fsm", "fsm/rdb", "fsm/spec", "resp"}},
 	{[]string{"node/internal/sim"}, []string{"node", "node/...", "fsm", "resp", "test/raw"}}, // it runs whole nodes
 	{[]string{"node/queues/layouts"}, []string{"fsm", "fsm/layout"}},
-	{[]string{"node/queues"}, []string{"fsm/glob", "fsm/spec", "node/queues/internal/pickle", "resp"}},
+	{[]string{"node/queues"}, slices.Concat(jobBasics, []string{jobs + "action", jobs + "catalog", jobs + "restore", jobs + "libraries", jobs + "libraries/plain"})},
+	{[]string{jobs + "restore"}, slices.Concat(jobBasics, []string{jobs + "catalog", jobs + "libraries", jobs + "libraries/plain", "fsm/glob"})},
+	{[]string{jobs + "action", jobs + "catalog"}, slices.Concat(jobBasics, []string{jobs + "libraries", jobs + "libraries/plain"})},
+	{[]string{jobs + "libraries"}, slices.Concat(jobBasics, []string{jobs + "libraries/..."})}, // it alone imports the adapters
+	{[]string{jobs + "libraries/...", jobs + "model"}, jobBasics},
+	{[]string{jobs + "place"}, []string{jobs + "message", jobs + "wire", "fsm/spec"}},
+	{[]string{jobs + "payload"}, []string{jobs + "message", jobs + "pickle"}},
+	{[]string{jobs + "wire"}, []string{jobs + "message", "fsm/spec", "resp"}},
+	{[]string{jobs + "message", jobs + "pickle"}, nil},
 	{[]string{"node/internal/waiting"}, []string{"node/internal/codec", "node/internal/consensus/lead", "node/internal/task", "node/internal/tick", "fsm", "fsm/spec"}},
 	{[]string{"node/queues/workarounds"}, []string{"fsm", "resp"}},
 	{[]string{front + "admission"}, []string{"node/internal/backend", "node/internal/task", "fsm", "fsm/spec", "resp"}},

@@ -63,7 +63,7 @@ func (a *actionTest) move(from, to string, limit int64) (*queues.Plan, error) {
 	a.check(err)
 	destination, err := finder.Destination(a.Context(), a.conn.Do, &q, "", to)
 	a.check(err)
-	return q.Plan(a.Context(), a.conn, queues.Request{Action: queues.Move, State: queues.Waiting, All: true, Limit: limit, To: &destination})
+	return queues.NewPlan(a.Context(), a.conn, &q, queues.Request{Action: queues.Move, State: queues.Waiting, All: true, Limit: limit, To: &destination})
 }
 
 func (a *actionTest) mustMove(from, to string, limit, want int64) {

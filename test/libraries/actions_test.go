@@ -200,7 +200,7 @@ func (a *actionTest) expect(want jobCounts, nowRan ...string) {
 // act carries out an action on named jobs, or on all, and returns the result.
 func (a *actionTest) act(action queues.Action, state queues.State, ids ...string) queues.Progress {
 	a.Helper()
-	plan, err := a.queue().Plan(a.Context(), a.conn, queues.Request{Action: action, State: state, IDs: ids, All: state != "" && len(ids) == 0})
+	plan, err := queues.NewPlan(a.Context(), a.conn, a.queue(), queues.Request{Action: action, State: state, IDs: ids, All: state != "" && len(ids) == 0})
 	a.check(err)
 	return a.execute(plan)
 }
@@ -368,11 +368,11 @@ func (a *actionTest) bulkFlows() {
 	a.ask("flow", "ship")
 	a.library.queue = "bull:ship"
 	purge := queues.Request{Action: queues.Delete, State: queues.Waiting, All: true}
-	if _, err := a.queue().Plan(a.Context(), a.conn, purge); err == nil || !strings.Contains(err.Error(), "1 waiting parent in "+own) {
+	if _, err := queues.NewPlan(a.Context(), a.conn, a.queue(), purge); err == nil || !strings.Contains(err.Error(), "1 waiting parent in "+own) {
 		a.Errorf("a purge with a parent in another queue: %v", err)
 	}
 	purge.Parents = queues.DeleteParents
-	plan, err := a.queue().Plan(a.Context(), a.conn, purge)
+	plan, err := queues.NewPlan(a.Context(), a.conn, a.queue(), purge)
 	a.check(err)
 	a.execute(plan)
 	a.library.queue = own

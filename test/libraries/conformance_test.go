@@ -156,8 +156,9 @@ func (c conformance) run(program, env []string) {
 
 func (c conformance) compare(want []queues.Queue) []queues.Queue {
 	finder := new(queues.Finder)
-	listed, err := finder.Find(c.Context(), c.conn.Do)
+	page, err := finder.Page(c.Context(), c.conn, queues.ListQuery{})
 	c.must(err)
+	listed := page.Queues
 	var names []string
 	for _, q := range listed {
 		names = append(names, q.Library+" "+q.Name)
@@ -213,7 +214,7 @@ func (c conformance) act(q queues.Queue, state queues.State, action queues.Actio
 	jobs, err := q.Jobs(c.Context(), c.conn.Do, state, 1)
 	c.must(err)
 	for _, r := range []queues.Request{{Action: queues.Delete, State: state, IDs: []string{jobs[0].ID}}, {Action: action, State: state, All: true}} {
-		plan, err := q.Plan(c.Context(), c.conn, r)
+		plan, err := queues.NewPlan(c.Context(), c.conn, &q, r)
 		c.must(err)
 		progress, err := plan.Step(c.Context(), c.conn)
 		if c.must(err); progress.Done != plan.Count || plan.Count == 0 {
@@ -258,7 +259,7 @@ func (c conformance) follow(want endedJob) {
 		}
 	}
 	if want.Edit != nil {
-		plan, err := q.Plan(c.Context(), c.conn, queues.Request{Action: queues.Retry, State: queues.Failed, IDs: []string{j.ID}, NewData: string(want.Edit)})
+		plan, err := queues.NewPlan(c.Context(), c.conn, &q, queues.Request{Action: queues.Retry, State: queues.Failed, IDs: []string{j.ID}, NewData: string(want.Edit)})
 		c.must(err)
 		progress, err := plan.Step(c.Context(), c.conn)
 		if c.must(err); progress.Done != 1 {

@@ -79,15 +79,15 @@ func seen(t *testing.T, do queues.Do, l library, what string, ok func(queues.Que
 	t.Helper()
 	var last []queues.Queue
 	for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
-		all, err := new(queues.Finder).Find(t.Context(), do)
+		page, err := new(queues.Finder).Page(t.Context(), queues.Conn{Do: do}, queues.ListQuery{})
 		if err != nil {
 			t.Fatal(err)
 		}
-		last = all
-		for _, q := range all {
+		last = page.Queues
+		for _, q := range last {
 			if q.Library == known(l) && ok(q) {
-				if len(all) > 1 {
-					t.Errorf("also found: %+v", all)
+				if len(last) > 1 {
+					t.Errorf("also found: %+v", last)
 				}
 				return q
 			}

@@ -64,7 +64,7 @@ func eventOf(tx *Tx, c *Command, args [][]byte) string {
 				return fmt.Sprintf("%s%s of %d elements in database %d: %.200s", replication.PurgeEvent, c.Name, o.Length(), tx.DB, key)
 			}
 		}
-	case "EVAL": // node/queues/lua/prelude.lua explains the arguments
+	case "EVAL": // node/queues/internal/action/prelude.lua explains the arguments
 		if len(args) > 7 && string(args[4]) == "delete" && bytes.HasPrefix(args[1], []byte("-- trivet job action\n")) {
 			return fmt.Sprintf("%spurge of %.20s jobs in database %d: %.200s", replication.PurgeEvent, args[7], tx.DB, args[6])
 		}

@@ -78,7 +78,7 @@ func (c *Console) plan(r queueRequest) (any, error) {
 	if c.plans.counting.Add(1) > maxCounting {
 		return nil, statusError{http.StatusTooManyRequests, "this node is counting the jobs of too many other actions; try again soon"}
 	}
-	plan, err := r.queue.Plan(r.Context(), r.conn, request.Request)
+	plan, err := queues.NewPlan(r.Context(), r.conn, r.queue, request.Request)
 	if err != nil {
 		return nil, err
 	}

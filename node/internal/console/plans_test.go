@@ -8,10 +8,16 @@ import (
 	"github.com/trivetdb/trivet/node/queues"
 )
 
+func planOf(jobs int64) *queues.Plan {
+	p := new(queues.Plan)
+	p.Count = jobs
+	return p
+}
+
 func TestPlans(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var p plans
-		used, unused := p.add("ann", &queues.Plan{Count: 1}), p.add("ann", &queues.Plan{Count: 1})
+		used, unused := p.add("ann", planOf(1)), p.add("ann", planOf(1))
 		if p.find("joe", used) != nil {
 			t.Error("a user finds another's plan")
 		}
@@ -23,7 +29,7 @@ func TestPlans(t *testing.T) {
 			t.Errorf("%d plans are kept, or the wrong ones", len(p.kept))
 		}
 
-		huge := p.add("ann", &queues.Plan{Count: 2 * maxPlannedJobs})
+		huge := p.add("ann", planOf(2*maxPlannedJobs))
 		if len(p.kept) != 1 {
 			t.Errorf("%d plans are kept with a huge one", len(p.kept))
 		}

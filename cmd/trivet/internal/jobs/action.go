@@ -38,7 +38,7 @@ func (s *Session) Look(ctx context.Context, a Action) (*change.Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	plan, err := q.Plan(ctx, s.Conn(), r)
+	plan, err := queues.NewPlan(ctx, s.Conn(), q, r)
 	switch {
 	case err != nil:
 		return nil, cmp.Or(objection, err)

@@ -54,7 +54,7 @@ func TestFollower(t *testing.T) {
 			}
 			r.Action, r.To = queues.Move, &to
 		}
-		plan, err := q.Plan(ctx, s.Conn(), r)
+		plan, err := queues.NewPlan(ctx, s.Conn(), &q, r)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -68,6 +68,33 @@ func uuid(n *big.Int) string {
 	return strings.Join([]string{hex[:8], hex[8:12], hex[12:16], hex[16:20], hex[20:]}, "-")
 }
 
+// A Ref is the number under which an earlier value of a pickle was memoized.
+type Ref uint64
+
+// Tokens yields what the instructions push, in a pickle of any size or its start: a string, a number, a Ref, or nil
+// for anything else.
+func Tokens(data string) iter.Seq[any] {
+	return func(yield func(any) bool) {
+		if !strings.HasPrefix(data, "\x80") {
+			return
+		}
+		for op, arg := range instructions(data) {
+			token := number(op, arg)
+			switch {
+			case op == 0x80, op == 0x95, op == 0x94, op == 'q', op == 'r': // PROTO, FRAME, MEMOIZE, BINPUT, LONG_BINPUT
+				continue
+			case op == 'h', op == 'j': // BINGET, LONG_BINGET
+				token = Ref(unsigned(arg))
+			case token == nil && counted[op] > 0:
+				token = arg
+			}
+			if !yield(token) {
+				return
+			}
+		}
+	}
+}
+
 // HasNumber reports whether the text of a number or UUID matches, in a pickle of any size or its start.
 func HasNumber(data string, matches func(string) bool) bool {
 	if !strings.HasPrefix(data, "\x80") {

@@ -1,0 +1,66 @@
+package catalog
+
+import (
+	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/queues/internal/libraries/plain"
+	"github.com/trivetdb/trivet/node/queues/internal/model"
+	"github.com/trivetdb/trivet/node/queues/internal/wire"
+)
+
+// passes are the kinds of keys that a scan looks for in each database. Libraries come first, since they own lists.
+var passes = [...]string{"", plain.Leases, "list", "stream"}
+
+// A scan fills an index from all keys, a page at a time. The zero value is at the start.
+type scan struct {
+	db, pass int
+	cursor   string // "" at the start of a pass
+	halved   int    // how often the size of a page was, because its keys were too long
+}
+
+func (s *scan) done() bool { return s.db == wire.MaxDatabases }
+
+// step reads a page. It can be repeated after an error.
+func (s *scan) step(v *visit) error {
+	kind, count := passes[s.pass], 1000>>s.halved
+	args := []any{"SCAN", "0", "COUNT", count}
+	if s.cursor != "" {
+		args[1] = s.cursor
+	}
+	if kind == plain.Leases {
+		args = append([]any{"QUEUE"}, args...)
+	} else if kind != "" {
+		args = append(args, "TYPE", kind)
+	}
+	v.c.DB = s.db
+	reply, err := v.c.Call(args...)
+	switch v.check(err); {
+	case err == nil, v.err != nil, kind == plain.Leases: // other servers than trivet have none
+	case v.c.Selected != s.db: // the server has fewer databases, or the user may not use them
+		s.db = wire.MaxDatabases
+		return nil
+	case wire.IsReply(err, spec.ErrorID("heavy-read")) && count > 1:
+		s.halved++
+		return nil
+	default:
+		return err
+	}
+	next, keys := wire.Page(reply)
+	for _, key := range keys {
+		switch {
+		case len(key) > maxCatalogKey:
+		case kind == "":
+			v.addShown(s.db, key)
+		case kind == plain.Leases:
+			v.insert(model.Entry{Lib: plain.Leased, DB: s.db, Name: key, Layout: model.UsualLayout})
+		default:
+			v.addPlain(notice{s.db, key, kind})
+		}
+	}
+	if v.err != nil {
+		return v.err
+	}
+	if s.cursor = next; next == "0" || next == "" {
+		*s = scan{db: s.db + (s.pass+1)/len(passes), pass: (s.pass + 1) % len(passes)}
+	}
+	return nil
+}
