@@ -137,7 +137,7 @@ func (r *Recorder) Sample(ctx context.Context, do Do) {
 		var used [len(countedStates)][][]string
 		for i, state := range countedStates {
 			reads, s.counts[i] = nil, math.NaN()
-			if n, ok := sampleCount(&q, c, state); ok {
+			if n, err := q.Places[state].Count(c); err == nil && q.Places[state] != nil {
 				s.counts[i], used[i] = float64(n), reads
 			}
 		}
@@ -148,15 +148,6 @@ func (r *Recorder) Sample(ctx context.Context, do Do) {
 		rec.reads = used
 		r.mu.Unlock()
 	}
-}
-
-func sampleCount(q *Queue, c *wire.Client, s State) (int64, bool) {
-	p, ok := q.Places[s]
-	if !ok {
-		return 0, false
-	}
-	n, err := p.Count(c)
-	return n, err == nil
 }
 
 // sampleRates returns In and Out, or NaN.

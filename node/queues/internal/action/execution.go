@@ -24,6 +24,7 @@ type Progress struct {
 
 // The most that one script is given, so that it does not hold up other clients.
 const (
+	stepJobs  = 500
 	stepBytes = 4 * place.BatchBytes // unless it is one job
 	stepDepth = 2_000_000            // list elements that LREM may have to pass
 )
@@ -70,7 +71,7 @@ func newPlan(q model.Queue, r model.Request) *Plan {
 // count adds a job to the plan.
 func (x *execution) count(e place.Element) {
 	x.tally.hashes = append(x.tally.hashes, place.RefOf(e).Hash)
-	if x.keptSize += len(e.Text); x.large || len(x.kept) == model.StepJobs || x.keptSize > place.BatchBytes && len(x.kept) > 0 {
+	if x.keptSize += len(e.Text); x.large || len(x.kept) == stepJobs || x.keptSize > place.BatchBytes && len(x.kept) > 0 {
 		x.kept, x.large = nil, true
 		return
 	}
@@ -151,7 +152,7 @@ func (x *execution) finish() {
 }
 
 func (x *execution) stepKept(c *wire.Client) error {
-	handled, _, err := x.apply(c, x.kept[:min(len(x.kept), model.StepJobs)])
+	handled, _, err := x.apply(c, x.kept[:min(len(x.kept), stepJobs)])
 	if x.kept = x.kept[handled:]; len(x.kept) == 0 {
 		x.finish()
 	}
@@ -165,7 +166,7 @@ func (x *execution) stepWalking(c *wire.Client) error {
 	defer func() { w.C, w.Received = nil, w.Received-c.Received }() // the next client counts from 0
 	for scanned, open := 0, x.open; scanned < model.MaxScanned && c.Received < model.MaxScannedBytes && x.open == open; {
 		from := w.At
-		batch, err := w.Next(model.StepJobs)
+		batch, err := w.Next(stepJobs)
 		if err != nil {
 			return err
 		}

@@ -26,11 +26,16 @@ import (
 	"github.com/trivetdb/trivet/node/queues/internal/wire"
 )
 
-// Known are those that have markers.
-var Known = []*model.Library{huey.Library, rq.Library, celery.Library, sidekiq.Library, bullmq.Library, bullmq.Bull, beequeue.Library, asynq.Library, dramatiq.Library, asyncio.Arq, asyncio.SAQ, asyncio.Taskiq, asyncio.Streaq, laravel.Library}
+// Known are the libraries that are recognized by their keys.
+var Known = []*model.Library{
+	huey.Library, rq.Library, celery.Library, sidekiq.Library, bullmq.Library, bullmq.Bull, beequeue.Library,
+	asynq.Library, dramatiq.Library, asyncio.Arq, asyncio.SAQ, asyncio.Taskiq, asyncio.Streaq, laravel.Library,
+}
 
+// All also has those for lists and streams of no library.
 var All = slices.Concat(Known, []*model.Library{plain.Leased, plain.List, plain.Stream})
 
+// Called returns the library with a name, or nil.
 func Called(name string) *model.Library {
 	for _, l := range All {
 		if l.Name == name {

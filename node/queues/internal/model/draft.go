@@ -118,8 +118,5 @@ type Push struct {
 	Register []string // a set and the member to add to it, or nil; for ZADD, the score and a prefix
 }
 
-// StepJobs is the most jobs that one script is given, so that it does not hold up other clients.
-const StepJobs = 500
-
 // Reviews make the review that each action needs.
 type Reviews map[Action]func(c *wire.Client, d *Draft) (Review, error)

@@ -7,7 +7,7 @@ import (
 	"github.com/trivetdb/trivet/node/queues/internal/wire"
 )
 
-// A Library is the adapter for one that keeps jobs in Redis. Any function may be nil, except queue, guess, exists and decode.
+// A Library is the adapter for one that keeps jobs in Redis. Any function may be nil, except Queue, Guess, Exists and Decode.
 type Library struct {
 	Name string
 	// Queue returns a queue's Key, places and what else it needs.
@@ -38,7 +38,7 @@ type Library struct {
 type Reader struct {
 	// Decode fills in what it can.
 	Decode func(c *wire.Client, q *Queue, e place.Element, j *Job)
-	// Reads returns the commands that decode sends for a job, so that they can be pipelined.
+	// Reads returns the commands that Decode sends for a job, so that they can be pipelined.
 	Reads func(q *Queue, e place.Element) [][]any
 	Log   func(c *wire.Client, q *Queue, j *Job) ([]string, error)
 	// Relative reads one job of a flow. Its name is the queue's prefix and its ID.
@@ -72,7 +72,7 @@ type Editor struct {
 	AlwaysRuns bool   // RunNow also works if the queue is otherwise read-only
 	// Requeue says how plain.lua retries or runs a job. It may refuse with a reason.
 	Requeue func(q *Queue, e place.Element) (to Push, refusal string)
-	// Edit returns what a Retry stores for a job with other data. With requeue, that is the element's new text.
+	// Edit returns what a Retry stores for a job with other data. With Requeue, that is the element's new text.
 	Edit    func(c *wire.Client, q *Queue, e place.Element, data string) (string, error)
 	Reviews Reviews
 }
@@ -92,7 +92,7 @@ type Mover struct {
 type Format struct {
 	// Matches reports whether a job is one of this library's.
 	Matches func(job string) bool
-	// Pluggable says that applications can choose a serializer that matches does not know.
+	// Pluggable says that applications can choose a serializer that Matches does not know.
 	Pluggable bool
 	// Reroute returns a job as it would be had it been sent to another queue. Workers use that
 	// name when they retry or return the job. It is nil if jobs do not name their queue.
@@ -128,7 +128,7 @@ func HasPrefix(prefix string) func(string) bool {
 	return func(key string) bool { return strings.HasPrefix(key, prefix) }
 }
 
-// PausedBy returns an inspect function for a library that pauses a queue by setting a key.
+// PausedBy returns an Inspect function for a library that pauses a queue by setting a key.
 func PausedBy(key func(*Queue) string) func(*wire.Client, *Queue) error {
 	return func(c *wire.Client, q *Queue) error {
 		n, err := c.Integer("EXISTS", key(q))

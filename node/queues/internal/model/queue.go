@@ -54,7 +54,7 @@ type Queue struct {
 	Places  map[State]place.Place `json:"-"`
 	Shared  map[State]place.Place `json:"-"` // see Library.Shared
 	Helpers []string              `json:"-"` // lists of the queue that hold no waiting jobs
-	Prefix  string                `json:"-"` // of keys that belong to the queue; "" if the library's owns knows them
+	Prefix  string                `json:"-"` // of keys that belong to the queue; "" if the library's Owns knows them
 	Deletes bool                  `json:"-"` // jobs that are done are deleted from the stream at Key
 
 	Absent     bool   `json:"-"` // no key has its name, and the node remembers none
@@ -100,7 +100,7 @@ func (q *Queue) Number(s State) **int64 {
 	return [...]**int64{&q.Waiting, &q.Running, &q.Delayed, &q.Deferred, &q.Failed, &q.Completed}[slices.Index(States, s)]
 }
 
-// Open returns a client for the queue's database. The caller must call leave.
+// Open returns a client for the queue's database. The caller must call Leave.
 func (q *Queue) Open(ctx context.Context, conn wire.Conn) *wire.Client {
 	return &wire.Client{Conn: conn, Context: ctx, DB: q.DB}
 }

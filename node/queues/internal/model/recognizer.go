@@ -7,11 +7,11 @@ import (
 	"github.com/trivetdb/trivet/node/queues/internal/wire"
 )
 
-// A Recognizer finds the queues of one library. Only exists has to be right; the others propose candidates.
+// A Recognizer finds the queues of one library. Only Exists has to be right; the others propose candidates.
 type Recognizer struct {
 	// Markers are the keys that can make a queue appear.
 	Markers []wire.Pattern
-	// ShownBy returns the queues that one of those keys stands for, if guess does not.
+	// ShownBy returns the queues that one of those keys stands for, if Guess does not.
 	ShownBy func(c *wire.Client, key string) ([]Entry, error)
 	// Guess returns the queues that may have a text as their name, or as the key of a list or stream.
 	Guess  func(text string) []Entry

@@ -22,12 +22,12 @@ type Restorer struct {
 	Prepare func(p *Pass, q *Queue) error
 	// Sources replaces the queue's places.
 	Sources func(c *wire.Client, q *Queue, state State) (place.Place, error)
-	// Identify replaces the decoder for ByID, and data returns the command that stores what an element refers to.
+	// Identify replaces the decoder for ByID, and Data returns the command that stores what an element refers to.
 	Identify func(c *wire.Client, q *Queue, element string) string
 	Data     func(c *wire.Client, q *Queue, element string) ([]string, error)
 	// More returns waiting jobs that the queue's places lack.
 	More func(c *wire.Client, q *Queue) (place.Place, error)
-	// Registers returns the command after which more has a sorted set, and nil for a key that it never has.
+	// Registers returns the command after which More has a sorted set, and nil for a key that it never has.
 	Registers func(q *Queue, key string) []string
 	// Foreign reports whether a job in one of those that is named OfAllQueues is another queue's.
 	Foreign func(then *wire.Client, q *Queue, id string) (bool, error)
@@ -41,7 +41,7 @@ type Restorer struct {
 
 	// These find queues that the recognizer misses. They leave the library and the database to their caller.
 	Keyless bool // a queue has no key while it is empty
-	// Unbound reports whether only a queue's jobs tell its layout, and find looks at those.
+	// Unbound reports whether only a queue's jobs tell its layout, and Find looks at those.
 	Unbound func(e Entry) bool
 	Find    func(c *wire.Client, name string) (Entry, bool, error)
 	// Unlisted returns the other queues of a database. They replace known ones with the same Key.
@@ -53,7 +53,7 @@ type Restorer struct {
 
 	// The rest is for libraries that keep each job in a hash. Keys returns that first.
 	Keys func(q *Queue, id string) []string
-	// StampField tells the job from another with the same ID, after stamp if there is one.
+	// StampField tells the job from another with the same ID, after Stamp if there is one.
 	StampField string
 	Stamp      func(value string) string
 	// TTLField is set in a job that may expire before it has run. If there is such a field, other deadlines are left from an earlier job.
@@ -69,6 +69,7 @@ type Restorer struct {
 // Stores reports whether each job has keys of its own.
 func (r *Restorer) Stores() bool { return r.Keys != nil }
 
+// OfAllQueues is the part of a source that has the jobs of other queues too.
 const OfAllQueues = "\x00all"
 
 // An Addition is a job that is pushed or scheduled at a key.

@@ -69,7 +69,7 @@ type Walker struct {
 	buffered []Element
 
 	size     int // of the last batch
-	Received int // c.received before the last batch
+	Received int // C.Received before the last batch
 }
 
 const (

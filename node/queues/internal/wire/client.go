@@ -40,9 +40,9 @@ type Client struct {
 	Restricted bool  // a command was denied
 	Unlimited  bool  // the server has no limits for queues
 
-	Fetched map[string]any // replies that prefetch has read, by commandKey
-	Types   map[string]any // the same for TYPE, which outlasts forget
-	memos   map[any]any    // see once
+	Fetched map[string]any // replies that Prefetch has read, by commandKey
+	Types   map[string]any // the same for TYPE, which outlasts Forget
+	memos   map[any]any    // see Once
 }
 
 // Once calls read only the first time that a client is asked for a key. Each use has its own type of key.
@@ -107,7 +107,7 @@ func keyOf(args []any) string {
 	return Text(args[min(at, len(args)-1)])
 }
 
-// Prefetch sends commands in one round trip, if the connection can. Until forget, call answers
+// Prefetch sends commands in one round trip, if the connection can. Until Forget, Call answers
 // the same commands from memory.
 func (c *Client) Prefetch(commands [][]any) error {
 	if c.Pipeline == nil || len(commands) < 2 {
@@ -130,28 +130,42 @@ func (c *Client) Prefetch(commands [][]any) error {
 
 func (c *Client) Forget() { c.Fetched = nil }
 
-// CallEach sends the commands for each key, in one round trip if it can, and returns their replies
-// by key. A key of another type counts as missing.
-func (c *Client) CallEach(keys []string, commandsFor func(key string) [][]any) ([][]any, error) {
-	commands := make([][][]any, len(keys))
-	for i, key := range keys {
-		commands[i] = commandsFor(key)
-	}
-	if err := c.Prefetch(slices.Concat(commands...)); err != nil {
-		return nil, err
-	}
+// CallEach sends the commands for each key, in few round trips, and returns their replies by key. A key of another
+// type counts as missing.
+func (c *Client) CallEach(keys []string, commandsFor func(key string) [][]any) (replies [][]any, _ error) {
+	const together = 1000
 	defer c.Forget()
-	replies := make([][]any, len(keys))
-	for i := range keys {
-		for _, args := range commands[i] {
-			v, err := c.Call(args...)
-			if err != nil && !WrongType(err) {
-				return nil, err
+	for some := range slices.Chunk(keys, together) {
+		var commands [][][]any
+		for _, key := range some {
+			commands = append(commands, commandsFor(key))
+		}
+		if err := c.Prefetch(slices.Concat(commands...)); err != nil {
+			return nil, err
+		}
+		for _, ofKey := range commands {
+			values := make([]any, len(ofKey))
+			for i, args := range ofKey {
+				v, err := c.Call(args...)
+				if err != nil && !WrongType(err) {
+					return nil, err
+				}
+				values[i] = v
 			}
-			replies[i] = append(replies[i], v)
+			replies = append(replies, values)
 		}
 	}
 	return replies, nil
+}
+
+// Field returns a field of many hashes, by the names that follow a prefix in their keys. It is "" if it is missing.
+func (c *Client) Field(field, prefix string, names []string) (map[string]string, error) {
+	replies, err := c.CallEach(names, func(name string) [][]any { return [][]any{{"HMGET", prefix + name, field}} })
+	values := map[string]string{}
+	for i, reply := range replies {
+		values[names[i]] = strings.Join(Texts(reply[0]), "")
+	}
+	return values, err
 }
 
 func commandKey(args []any) string {

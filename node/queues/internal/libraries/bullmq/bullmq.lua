@@ -1,5 +1,5 @@
 -- BullMQ 5 and 6: the effects of Job.retry, Job.promote, Job.remove, Queue.pause and Queue.resume.
--- bullmq_flows.go explains the values of parentRule, and finds the children in job.details.
+-- delete.go chooses parentRule, a model.Parents, and finds the children in job.details.
 
 -- A Bull is one BullMQ queue. The parent of a job can be in another one.
 local Bull = {}

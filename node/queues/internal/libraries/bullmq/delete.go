@@ -75,17 +75,11 @@ func (f *flows) admit(c *wire.Client, batch []place.Element) (admitted []place.E
 // findParents records the parents that wait for some jobs, and the ancestors that go with them.
 // Selected jobs stay if they are locked or have unfinished children, and so do their parents.
 func (f *flows) findParents(c *wire.Client, jobs []string, selected bool) error {
-	fields, err := c.CallEach(jobs, func(job string) [][]any { return [][]any{{"HMGET", job, "parentKey"}} })
+	parentOf, err := c.Field("parentKey", "", jobs)
 	if err != nil {
 		return err
 	}
-	var children []string
-	parentOf := map[string]string{}
-	for i, job := range jobs {
-		if key := strings.Join(wire.Texts(fields[i][0]), ""); key != "" {
-			children, parentOf[job] = append(children, job), key
-		}
-	}
+	children := slices.DeleteFunc(slices.Clone(jobs), func(job string) bool { return parentOf[job] == "" })
 	facts, err := c.CallEach(children, func(job string) [][]any {
 		key := parentOf[job]
 		queue, id := splitJobKey(key)

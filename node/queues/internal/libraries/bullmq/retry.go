@@ -2,8 +2,8 @@ package bullmq
 
 import (
 	"cmp"
+	"maps"
 	"slices"
-	"strings"
 
 	"github.com/trivetdb/trivet/node/queues/internal/model"
 	"github.com/trivetdb/trivet/node/queues/internal/place"
@@ -46,14 +46,9 @@ func (r *retriedParents) admit(c *wire.Client, batch []place.Element) ([]place.E
 			r.named = append(r.named, r.key(e))
 		}
 	}
-	fields, err := c.CallEach(keys, func(key string) [][]any { return [][]any{{"HMGET", key, "parentKey"}} })
-	if err != nil {
-		return nil, err
-	}
-	for i, key := range keys {
-		r.parentOf[key] = strings.Join(wire.Texts(fields[i][0]), "")
-	}
-	return batch, nil
+	parentOf, err := c.Field("parentKey", "", keys)
+	maps.Copy(r.parentOf, parentOf)
+	return batch, err
 }
 
 // depth counts the ancestors of a job as far as they are known. It ends even if they form a cycle.
@@ -106,11 +101,6 @@ func (r *retriedParents) warnOfChildren(c *wire.Client, p *model.Draft) error {
 }
 
 func anyExists(c *wire.Client, keys []string) (bool, error) {
-	for part := range slices.Chunk(keys, model.StepJobs) {
-		found, err := c.CallEach(part, func(key string) [][]any { return [][]any{{"EXISTS", key}} })
-		if err != nil || slices.ContainsFunc(found, func(exists []any) bool { return exists[0] == int64(1) }) {
-			return err == nil, err
-		}
-	}
-	return false, nil
+	found, err := c.CallEach(keys, func(key string) [][]any { return [][]any{{"EXISTS", key}} })
+	return slices.ContainsFunc(found, func(exists []any) bool { return exists[0] == int64(1) }), err
 }

@@ -47,7 +47,7 @@ func (d *dependents) find(c *wire.Client, ids []string) error {
 	if err != nil {
 		return err
 	}
-	status, err := rqStatuses(c, slices.Concat(sets...))
+	status, err := c.Field("status", "rq:job:", slices.Concat(sets...))
 	for i, set := range sets {
 		if set = slices.DeleteFunc(set, func(id string) bool { return status[id] != "deferred" }); len(set) > 0 {
 			d.waiting[ids[i]] = set
@@ -58,31 +58,11 @@ func (d *dependents) find(c *wire.Client, ids []string) error {
 
 // rqSets returns the members of a set of each job.
 func rqSets(c *wire.Client, ids []string, prefix, suffix string) (sets [][]string, _ error) {
-	for part := range slices.Chunk(ids, model.StepJobs) {
-		replies, err := c.CallEach(part, func(id string) [][]any { return [][]any{{"SMEMBERS", prefix + id + suffix}} })
-		if err != nil {
-			return nil, err
-		}
-		for _, reply := range replies {
-			sets = append(sets, wire.Texts(reply[0]))
-		}
+	replies, err := c.CallEach(ids, func(id string) [][]any { return [][]any{{"SMEMBERS", prefix + id + suffix}} })
+	for _, reply := range replies {
+		sets = append(sets, wire.Texts(reply[0]))
 	}
-	return sets, nil
-}
-
-// rqStatuses returns the status of each job by its ID, which is "" for a missing job.
-func rqStatuses(c *wire.Client, ids []string) (map[string]string, error) {
-	status := map[string]string{}
-	for part := range slices.Chunk(ids, model.StepJobs) {
-		replies, err := c.CallEach(part, func(id string) [][]any { return [][]any{{"HGET", "rq:job:" + id, "status"}} })
-		if err != nil {
-			return nil, err
-		}
-		for i, id := range part {
-			status[id] = wire.Text(replies[i][0])
-		}
-	}
-	return status, nil
+	return sets, err
 }
 
 // survivors returns the deferred jobs that depend on some others, and are not deleted.
@@ -101,7 +81,7 @@ func (d *dependents) fates(c *wire.Client) (run, stay []string, _ error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	status, err := rqStatuses(c, slices.Concat(needs...))
+	status, err := c.Field("status", "rq:job:", slices.Concat(needs...))
 	if err != nil {
 		return nil, nil, err
 	}
