@@ -58,6 +58,9 @@ func TestImports(t *testing.T) {
 	}
 	var files []string
 	err := filepath.WalkDir(".", func(name string, d fs.DirEntry, err error) error {
+		if name == filepath.Join("internal", "lua") { // test/arch has its rules
+			return fs.SkipDir
+		}
 		if strings.HasSuffix(name, ".go") && (name == d.Name() || strings.HasPrefix(name, "internal")) {
 			files = append(files, name)
 		}

@@ -335,7 +335,8 @@ func TestWorkerWaitsForSpace(t *testing.T) {
 			timed(second, "MULTI\r\nLPUSH q "+result, 2)
 			second.send("EXEC\r\n")
 			for _, w := range []*wire{worker, second} {
-				if v := w.next(); v.IsError() || time.Since(began) < 5*time.Minute || time.Since(began) > 6*time.Minute {
+				w.SetDeadline(time.Now().Add(time.Hour))
+				if v, err := w.Conn.Receive(); err != nil || v.IsError() || time.Since(began) < 5*time.Minute || time.Since(began) > 6*time.Minute {
 					t.Errorf("%s: %v after %v", name, v, time.Since(began))
 				}
 			}

@@ -1,6 +1,7 @@
 package level5
 
 import (
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/spec"
 )
@@ -87,7 +88,7 @@ func (s *Shortage) Judge(g limits.Gauges, activity *limits.Activity, p limits.Pe
 	case !borrowed:
 		s.Returns += int64(a.Taken - a.Queued - a.Filed)
 	}
-	if a.Strict {
+	if g.Has(level.WaitingPushes) {
 		s.Queued += a.owes(g)
 	}
 	return nil
