@@ -52,6 +52,7 @@ var cases = []struct {
 	{"batch-movers", trial{load: batchMovers}},
 	{"slow-workers", trial{load: slowWorkers}},
 	{"large-transactions-at-the-limit", trial{load: transactionsBesideReaders}},
+	{"retries-beside-slow-readers", trial{load: retriesBesideReaders}},
 	{"largest-writes", trial{load: largestWrites}},
 	{"keys-on-many-results", trial{load: keysOnManyResults}},
 	{"due-backlog-on-disk", trial{load: dueBacklog}},

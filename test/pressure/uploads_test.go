@@ -70,3 +70,25 @@ func transactionsBesideReaders(l *lab, c *client) {
 	})
 	c.expect(keys+jobs, "DBSIZE")
 }
+
+// retriesBesideReaders has workers put jobs back while others take large ones slowly. Libraries drop a job whose retry
+// takes 5 s, so a retry must not wait until those have been read.
+func retriesBesideReaders(l *lab, c *client) {
+	const retries = 5
+	readers := scaled(12)
+	c.fill(2*readers, 8e6, `redis.call('LPUSH', 'documents', i .. pad)`)
+	c.must("RPOP", "documents")
+	defer l.background(func(ctx context.Context) {
+		var all sync.WaitGroup
+		for range readers {
+			all.Go(func() { l.readSlowly(ctx, 50_000, words("BRPOP", "documents", 0)) })
+		}
+		all.Wait()
+	})()
+	l.sleep(5 * time.Second)
+	c.patience = 20 * time.Second // the readers take minutes
+	for i := range retries {
+		c.must("ZADD", "retry", i, job(i)+text(scaled(16e6)))
+	}
+	c.expect(retries, "ZCARD", "retry")
+}
