@@ -261,11 +261,11 @@ func (p *submission) identify() []throttle.Request {
 		for i, q := range p.queue {
 			commands[i] = throttleCommand(q.row, q.args)
 		}
-		p.requests = []throttle.Request{p.s.identify(p.db, "EXEC", commands...)}
+		p.requests = []throttle.Request{throttle.NewRequest(p.s.Who.User, p.db, "EXEC", commands...)}
 	default:
 		w, g := &p.s.writes, p.whole
 		for i, r := range w.rows {
-			p.requests = append(p.requests, p.s.identify(p.db, r.Name, throttleCommand(r, g.First()[w.wrapped[i]:])))
+			p.requests = append(p.requests, throttle.NewRequest(p.s.Who.User, p.db, r.Name, throttleCommand(r, g.First()[w.wrapped[i]:])))
 			g = g.From(1)
 		}
 	}

@@ -25,7 +25,7 @@ const (
 var errThrottled = spec.ErrorID("throttled").Reply()
 
 func throttleCommand(r *command.Row, args [][]byte) throttle.Command {
-	c := throttle.Command{Name: r.Name, Args: args[1:]}
+	c := throttle.Command{Name: r.Name}
 	if r.RunsLua() {
 		c.Script = args[1]
 	}
@@ -33,38 +33,6 @@ func throttleCommand(r *command.Row, args [][]byte) throttle.Command {
 		c.Key = args[keys[0]]
 	}
 	return c
-}
-
-func (s *session) identify(db int, name string, commands ...throttle.Command) throttle.Request {
-	return throttle.NewRequest(throttle.Client{Connection: s.ID, User: s.Who.User, DB: db}, name, commands...)
-}
-
-// throttled runs one request unless it is suspect and gets no turn, and reports whether it did. Run
-// reports whether it has ended at a limit, and whether it has any outcome. Identify is called only
-// if it has to be.
-func (s *Server) throttled(name string, identify func() throttle.Request, run func() (overran, known bool)) (ran bool) {
-	t := &s.throttle
-	var wasted time.Duration
-	var gate *throttle.Gate
-	if t.Watches(name) {
-		gate = t.Gate(identify())
-	}
-	if gate != nil {
-		if !gate.Enter() {
-			s.counts.Throttled.Add(1)
-			return false
-		}
-		defer func() { gate.Leave(wasted) }()
-	}
-	began := time.Now()
-	switch overran, known := run(); {
-	case overran:
-		wasted = time.Since(began)
-		t.Overran(identify(), wasted)
-	case known && t.Watches(name):
-		t.Succeeded(identify())
-	}
-	return true
 }
 
 // delayRefusal waits for refusalDelay, and returns how long that took.
@@ -76,16 +44,33 @@ func (s *session) delayRefusal() time.Duration {
 
 // readThrottled answers a heavy read, for a session that has waited for its slot: others like it
 // may have ended at a limit meanwhile.
-func (s *session) readThrottled(size readSize, r *command.Row, args [][]byte) (v resp.Value, err error) {
-	identify := func() throttle.Request { return s.identify(s.Who.DB, r.Name, throttleCommand(r, args)) }
-	ran := s.srv.throttled(r.Name, identify, func() (overran, known bool) {
-		v, err = s.readUpTo(size, r, args)
-		return fsm.AtLimit(v), err == nil && !tooLarge(v)
-	})
-	if ran {
-		return v, err
+func (s *session) readThrottled(size readSize, r *command.Row, args [][]byte) (resp.Value, error) {
+	t := &s.srv.throttle
+	identify := func() throttle.Request {
+		return throttle.NewRequest(s.Who.User, s.Who.DB, r.Name, throttleCommand(r, args))
 	}
-	s.leaveReads()
-	s.call.waited += s.delayRefusal()
-	return errThrottled, nil
+	var gate *throttle.Gate
+	if t.Watches(r.Name) {
+		gate = t.Gate(identify())
+	}
+	var wasted time.Duration
+	if gate != nil {
+		if !gate.Enter() {
+			s.srv.counts.Throttled.Add(1)
+			s.leaveReads()
+			s.call.waited += s.delayRefusal()
+			return errThrottled, nil
+		}
+		defer func() { gate.Leave(wasted) }()
+	}
+	began := time.Now()
+	v, err := s.readUpTo(size, r, args)
+	switch {
+	case fsm.AtLimit(v):
+		wasted = time.Since(began)
+		t.Overran(identify(), wasted)
+	case err == nil && !tooLarge(v) && t.Watches(r.Name):
+		t.Succeeded(identify())
+	}
+	return v, err
 }

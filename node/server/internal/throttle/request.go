@@ -8,18 +8,16 @@ import (
 // A scope is a set of requests that resemble one another.
 type scope int
 
-// The scopes, from the narrowest to the widest.
+// The scopes, the narrower first.
 const (
-	sameArguments  scope = iota // the very same request
-	sameKey                     // the same command or script on the same first key
-	sameConnection              // the same command on the same connection
-	sameCommand                 // the same command or script on any key
+	sameKey     scope = iota // the same command or script on the same first key
+	sameCommand              // the same command or script on any key
 	scopes
 )
 
-// strikesToSuspect is how many overruns in a row make a scope suspect. A wide scope needs more,
+// strikesToSuspect is how many overruns in a row make a scope suspect. The wider one needs more,
 // since it is more likely to include good requests.
-var strikesToSuspect = [scopes]int{sameArguments: 2, sameKey: 3, sameConnection: 3, sameCommand: 16}
+var strikesToSuspect = [scopes]int{sameKey: 3, sameCommand: 16}
 
 // A Request identifies a command or a transaction, by a hash for each scope.
 type Request struct {
@@ -32,40 +30,34 @@ type nameSet = uint64
 
 func setOf(name string) nameSet { return 1 << (maphash.String(seed, name) % 64) }
 
-// A Client is who sends a request. Users may have different limits, so no scope includes two.
-type Client struct {
-	Connection int64
-	User       string
-	DB         int
-}
-
 // A Command is a request, or a part of a transaction.
 type Command struct {
 	Name        string
-	Script, Key []byte   // the script's text, SHA or function name, and the first key; nil for none
-	Args        [][]byte // without the name
+	Script, Key []byte // the script's text, SHA or function name, and the first key; nil for none
 }
 
 var seed = maphash.MakeSeed()
 
-// maxHashed is how many bytes of an argument count.
+// maxHashed is how many bytes of a script or key count.
 const maxHashed = 16 << 10
 
-// NewRequest identifies a request by its commands. Name is that of the only one, or EXEC.
-func NewRequest(from Client, name string, commands ...Command) (r Request) {
+// NewRequest identifies a request by its commands. Name is that of the only one, or EXEC. Users may have different
+// limits, so no scope includes two.
+func NewRequest(user string, db int, name string, commands ...Command) (r Request) {
 	r.name = setOf(name)
 	for s := range scopes {
 		var h hasher
 		h.SetSeed(seed)
 		h.number(int64(s))
-		h.number(int64(from.DB))
-		h.text(from.User)
+		h.number(int64(db))
+		h.text(user)
 		h.text(name)
-		if s == sameConnection {
-			h.number(from.Connection)
-		}
 		for _, c := range commands {
-			h.command(s, c)
+			h.text(c.Name)
+			h.bytes(c.Script)
+			if s == sameKey {
+				h.bytes(c.Key)
+			}
 		}
 		r.hashes[s] = h.Sum64()
 	}
@@ -74,21 +66,6 @@ func NewRequest(from Client, name string, commands ...Command) (r Request) {
 
 // A hasher writes lengths before contents. Writes to a maphash.Hash never fail.
 type hasher struct{ maphash.Hash }
-
-func (h *hasher) command(s scope, c Command) {
-	h.text(c.Name)
-	switch s {
-	case sameArguments:
-		for _, arg := range c.Args {
-			h.bytes(arg)
-		}
-	case sameKey:
-		h.bytes(c.Script)
-		h.bytes(c.Key)
-	case sameCommand:
-		h.bytes(c.Script)
-	}
-}
 
 func (h *hasher) number(n int64) {
 	var b [8]byte

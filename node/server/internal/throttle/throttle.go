@@ -16,7 +16,7 @@ const (
 	// memory is how long strikes count after the pause that their overrun calls for, or after
 	// the last try of a suspect.
 	memory = time.Minute
-	// costly is how long an overrun must take to make the request, and its key, suspect at once.
+	// costly is how long an overrun must take to make its key suspect at once.
 	costly = 5 * time.Second
 	// maxRecords limits the memory that a Throttle takes.
 	maxRecords = 1 << 14
@@ -29,9 +29,9 @@ type Throttle struct {
 	mu      sync.Mutex
 	records map[uint64]record // by the hash of a scope
 
-	// Suspects that merely share a connection or a script with overruns have their own gate, so
-	// that a wedged queue cannot keep them from proving good.
-	narrow, wide Gate
+	// Suspects that merely share a script with overruns have their own gate, so that a wedged
+	// queue cannot keep them from proving good.
+	gates [scopes]Gate
 }
 
 // A record counts the overruns in a row within a scope.
@@ -63,18 +63,14 @@ func (t *Throttle) Gate(r Request) *Gate {
 			if soon := time.Now().Add(memory); soon.After(rec.expires) {
 				t.records[hash] = record{r.name, rec.strikes, soon}
 			}
-			if scope(s) <= sameKey {
-				return &t.narrow
-			}
-			return &t.wide
+			return &t.gates[s]
 		}
 	}
 	return nil
 }
 
-// Overran records that a request has ended at a limit, after some time. The blame stops at the
-// narrowest scope that already has strikes. So one request that is repeated never makes its
-// connection or its script suspect.
+// Overran records that a request has ended at a limit, after some time. Only a key's first strike
+// counts against its script, so one wedged queue never makes that suspect.
 func (t *Throttle) Overran(r Request, took time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -88,7 +84,7 @@ func (t *Throttle) Overran(r Request, took time.Duration) {
 	for s, hash := range r.hashes {
 		before := t.records[hash].strikes
 		strikes := before + 1
-		if took >= costly && scope(s) <= sameKey {
+		if took >= costly && scope(s) == sameKey {
 			strikes = max(strikes, strikesToSuspect[s])
 		}
 		if t.records[hash] = (record{r.name, strikes, expires}); before > 0 {
@@ -125,7 +121,8 @@ func (t *Throttle) Reset() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.records = nil
-	t.narrow.open()
-	t.wide.open()
+	for i := range t.gates {
+		t.gates[i].open()
+	}
 	t.names.Store(0)
 }

@@ -7,10 +7,8 @@ import (
 	"time"
 )
 
-func call(conn int, script, key, arg any) Request {
-	c := Command{Name: "EVALSHA", Script: fmt.Append(nil, script), Key: fmt.Append(nil, key)}
-	c.Args = [][]byte{c.Script, c.Key, fmt.Append(nil, arg)}
-	return NewRequest(Client{Connection: int64(conn)}, c.Name, c)
+func call(script, key any) Request {
+	return NewRequest("default", 0, "EVALSHA", Command{Name: "EVALSHA", Script: fmt.Append(nil, script), Key: fmt.Append(nil, key)})
 }
 
 // TestScopes repeats overruns until they are suspect. A good request that resembles them is not.
@@ -20,11 +18,8 @@ func TestScopes(t *testing.T) {
 		good  Request
 		after int
 	}{
-		"the same request":     {func(int) Request { return call(0, "s", "k", 0) }, call(0, "s", "k", 1), 2},
-		"other arguments":      {func(i int) Request { return call(0, "s", "k", i) }, call(0, "s", "other", 0), 3},
-		"new connections":      {func(i int) Request { return call(i, "s", "k", i) }, call(0, "other", "k", 0), 3},
-		"other scripts":        {func(i int) Request { return call(0, i, "k", 0) }, call(1, "s", "k", 0), 3},
-		"keys and connections": {func(i int) Request { return call(i, "s", i, 0) }, call(0, "other", 0, 0), 16},
+		"one key":   {func(int) Request { return call("s", "k") }, call("s", "other"), 3},
+		"many keys": {func(i int) Request { return call("s", i) }, call("other", 0), 16},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var th Throttle
@@ -43,22 +38,22 @@ func TestScopes(t *testing.T) {
 
 func TestCostlyOverrun(t *testing.T) {
 	var th Throttle
-	th.Overran(call(0, "s", "k", 0), costly)
-	if !th.Suspects(call(1, "s", "k", 1)) || th.Suspects(call(0, "s", "other", 0)) {
+	th.Overran(call("s", "k"), costly)
+	if !th.Suspects(call("s", "k")) || th.Suspects(call("s", "other")) {
 		t.Error("its key is not suspect, or another is")
 	}
 }
 
-// TestBystanderHasOwnGate has a connection poll three wedged queues, and then a good one.
+// TestBystanderHasOwnGate has one script poll many wedged queues, and then a good one.
 func TestBystanderHasOwnGate(t *testing.T) {
 	var th Throttle
-	for i := range 9 {
-		th.Overran(call(0, "s", i%3, i), time.Second)
+	for i := range 3 * 16 {
+		th.Overran(call("s", i%16), time.Second)
 	}
-	wedged := th.Gate(call(0, "s", 0, 10))
+	wedged := th.Gate(call("s", 0))
 	wedged.Enter()
 	wedged.Leave(time.Minute)
-	if gate := th.Gate(call(0, "s", "good", 0)); gate == nil || !gate.Enter() {
+	if gate := th.Gate(call("s", "good")); gate == nil || !gate.Enter() {
 		t.Error("the good queue is not suspect, or waits for the wedged ones")
 	}
 }
@@ -83,7 +78,8 @@ func TestGate(t *testing.T) {
 func TestForgets(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var th Throttle
-		r := call(0, "s", "k", 0)
+		r := call("s", "k")
+		th.Overran(r, 0)
 		th.Overran(r, 0)
 		th.Overran(r, 0)
 		for range 5 {
@@ -97,7 +93,7 @@ func TestForgets(t *testing.T) {
 			t.Error("never forgotten")
 		}
 		for i := range maxRecords {
-			th.Overran(call(i, i, i, i), 0)
+			th.Overran(call(i, i), 0)
 		}
 		if len(th.records) > maxRecords+int(scopes) {
 			t.Errorf("%d records", len(th.records))
