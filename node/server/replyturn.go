@@ -15,13 +15,19 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
+// A write cannot be dropped and repeated like a read, and only the state knows how much it returns. So while memory is
+// short, it is sent on the condition that its reply is small. Otherwise the state undoes it, and says what it needs.
+
 const (
+	// replyCopies is how many times a write's reply counts. Each node also holds those for the clients of
+	// the other two: as their last replies, and as pops that are not delivered yet.
+	replyCopies = 3
 	// popPoll is how often a postponed pop looks at this node's state.
 	popPoll = 10 * time.Millisecond
 	// deafPops is how many replies to pops a client must have left unread to count as one that first sends everything.
 	deafPops = 1000
-	// A request that does not fit beside the replies to others is repeated so often, after pauses that grow by crowdedPause.
-	maxCrowded, crowdedPause = 10, 100 * time.Millisecond
+	// A request that does not fit beside the replies to others is repeated so often, after pauses that grow by retryStep.
+	maxRetries, retryStep = 10, 100 * time.Millisecond
 )
 
 // A replyTurn has some writes wait until there is room for what they return: in this node's memory for clients,
@@ -38,20 +44,21 @@ type replyTurn struct {
 	postponed bool      // the state has undone the first of them
 	since     time.Time // they have waited; zero if they have not
 	needs     fsm.Postponement
-	crowded   int // how often the replies to others were in its way
+	retries   int // how often the replies to others were in its way
 }
 
-// await waits for the turn, and sets the terms on which the group is sent. The error ends the session.
-func (t *replyTurn) await(s *session, g *fsm.Group, question func() budget.Question) error {
+// await waits for the turn, and sets the terms on which the group is sent. So many of its requests may have large
+// replies. The error ends the session.
+func (t *replyTurn) await(s *session, g *fsm.Group, fetching int) error {
 	g.Waits, g.Brief = false, false
 	var err error
 	if t.needs.Classes != 0 {
 		err = t.awaitPops(s, t.needs.Classes)
-	} else if t.crowded > 0 && task.Sleep(s.Ctx, time.Duration(t.crowded)*crowdedPause) != nil {
+	} else if t.retries > 0 && task.Sleep(s.Ctx, time.Duration(t.retries)*retryStep) != nil {
 		err = net.ErrClosed
 	}
-	if err == nil && (t.deferred || !s.srv.forecast.Idle() || s.srv.usage.Exceeded()) {
-		err = t.reserve(s, g, question())
+	if err == nil && fetching > 0 && (t.deferred || s.srv.usage.Exceeded()) {
+		err = t.reserve(s, g, fetching)
 	}
 	if err == nil && t.postponed { // a pause may have begun meanwhile
 		err = t.awaitPops(s, 0)
@@ -61,7 +68,7 @@ func (t *replyTurn) await(s *session, g *fsm.Group, question func() budget.Quest
 		return cmp.Or(err, net.ErrClosed)
 	}
 	// A pipeline that has begun goes on: its pops are confirmed together, so it could wait for itself.
-	g.Waits = t.pops && t.negotiable(s) && t.crowded < maxCrowded && (!s.writes.batch.open || t.parked || t.needs.Classes != 0)
+	g.Waits = t.pops && t.negotiable(s) && t.retries < maxRetries && (!s.writes.batch.open || t.parked || t.needs.Classes != 0)
 	return nil
 }
 
@@ -69,20 +76,19 @@ func (t *replyTurn) negotiable(s *session) bool {
 	return !t.firm && fsm.FeatureClientShares.On(s.srv.opts.Backend.Level())
 }
 
-// reserve waits for the memory that the replies are likely to need. If a wrong guess would be one too many, the
+// reserve waits for the memory of so many replies like the one that was postponed. If that is little, or none was, the
 // group goes ahead on the condition that they are small.
-func (t *replyTurn) reserve(s *session, g *fsm.Group, q budget.Question) error {
-	usage := s.srv.usage
-	limit := usage.Limit()
-	if q.Commands == 0 || limit == 0 {
+func (t *replyTurn) reserve(s *session, g *fsm.Group, fetching int) error {
+	limit := s.srv.usage.Limit()
+	size := replyCopies * int64(t.needs.Bytes) * int64(fetching)
+	switch {
+	case limit == 0:
 		return nil
-	}
-	size, known := s.srv.forecast.Expect(q)
-	if size = replyCopies * max(size, int64(t.needs.Bytes)); size < int64(usage.Small()) {
-		risky := t.deferred && !known || usage.Surprised()
-		if g.Brief = risky && t.negotiable(s); g.Brief || known || !risky {
-			return nil
-		}
+	case size >= int64(s.srv.usage.Small()):
+	case t.negotiable(s):
+		g.Brief = true
+		return nil
+	default:
 		size = max(limit/2, budget.Small)
 	}
 	n := int(min(size+int64(s.Out.Len()), max(limit, limit+1), math.MaxInt))
@@ -92,6 +98,19 @@ func (t *replyTurn) reserve(s *session, g *fsm.Group, q budget.Question) error {
 	ctx, cancel := t.whileWanted(s)
 	defer cancel()
 	return s.takeUntil(budget.Expected, n, ctx.Done())
+}
+
+// countReplies counts the replies to some writes instead of what was reserved, and returns their size.
+func (s *session) countReplies(replies []resp.Value) (size int) {
+	for i := range replies {
+		size += budget.Size(&replies[i])
+	}
+	if size < s.srv.usage.Small() {
+		s.Usage.Set(budget.Expected, 0)
+	} else if n := replyCopies*size + s.Out.Len(); !s.tryTake(budget.Expected, n) {
+		s.Usage.Set(budget.Expected, n) // they exist already
+	}
+	return size
 }
 
 // awaitPops waits until the state is likely to accept pops of some classes.
@@ -153,9 +172,9 @@ func (t *replyTurn) accept(g *fsm.Group, replies []resp.Value) []resp.Value {
 		t.postponed, t.needs, replies = true, needs, replies[:n-1]
 	}
 	if len(replies) > 0 {
-		t.crowded = 0
+		t.retries = 0
 	} else if ran && !g.Brief && t.needs.Classes == 0 {
-		t.crowded++
+		t.retries++
 	}
 	t.deferred = len(replies) < g.Len()
 	return replies

@@ -126,7 +126,6 @@ type Server struct {
 	quarantined atomic.Bool // see Quarantine
 
 	usage       *budget.Budget // of all clients
-	forecast    budget.Forecast
 	parked      parkedPops
 	crowd       *crowd
 	heldUploads reminder
@@ -211,7 +210,6 @@ func (s *Server) Serve(l net.Listener, classic bool) error {
 		go tick.Every(s.ctx.Done(), throttleSweep, s.throttle.Expire)
 		go tick.Every(s.ctx.Done(), idleCheck, (&stallWatch{srv: s}).check)
 		go tick.Every(s.ctx.Done(), idleCheck, s.endSurplusClients)
-		go tick.Every(s.ctx.Done(), forecastAge, s.forecast.Age)
 		go s.conns.EndFlooded()
 		go s.pops.Run(s.ctx)
 		go s.admission.Run(s.ctx)

@@ -75,7 +75,7 @@ func (p *submission) step() error {
 		p.add(p.refusal(verdict.Refusal), 0)
 		return nil
 	}
-	if err := p.turn.await(s, p.rest, func() budget.Question { return p.question(p.rest.Len()) }); err != nil {
+	if err := p.turn.await(s, p.rest, p.fetching()); err != nil {
 		return err
 	}
 	g, gate := p.next(verdict.Send)
@@ -125,6 +125,19 @@ func (p *submission) describe() (r admission.Request) {
 		r.Alike++
 	}
 	return r
+}
+
+// fetching returns how many of the remaining requests may have large replies.
+func (p *submission) fetching() int {
+	if !p.indivisible {
+		places := p.s.writes.fetching
+		first, _ := slices.BinarySearch(places, p.done())
+		return len(places) - first
+	}
+	if p.pop != nil || p.turn.pops {
+		return 1
+	}
+	return 0
 }
 
 // refusal returns the replies to the next request, if that is not sent.
@@ -198,9 +211,7 @@ func (p *submission) add(replies []resp.Value, index uint64) {
 	if len(replies) == 0 {
 		return
 	}
-	if p.pop == nil || !nullOf(replies[len(replies)-1]) { // an empty queue says nothing about its jobs
-		p.bytes += p.s.hold(func() budget.Question { return p.question(len(replies)) }, replies)
-	}
+	p.bytes += p.s.countReplies(replies)
 	if p.replies == nil {
 		p.replies = slices.Clip(replies)
 	} else {

@@ -7,6 +7,7 @@ import (
 	"unsafe"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/resp"
 )
 
 // A Use is one of the things that a client makes its node hold.
@@ -265,4 +266,17 @@ func (a *Account) leaveQueue() bool {
 	}
 	a.waiter, a.budget.queue = nil, slices.DeleteFunc(a.budget.queue, func(x *waiter) bool { return x == w })
 	return true
+}
+
+// Size returns the bytes that a reply refers to.
+func Size(v *resp.Value) int {
+	n := len(v.Str) + len(v.Elems)*resp.ElemCost
+	for i := range v.Elems {
+		if e := &v.Elems[i]; len(e.Elems) == 0 {
+			n += len(e.Str)
+		} else {
+			n += Size(e)
+		}
+	}
+	return n
 }

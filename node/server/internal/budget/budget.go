@@ -9,9 +9,8 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 )
 
-// unforeseen is how many times the limit may be taken by what cannot wait: by messages, and by replies
-// that were not expected.
-const unforeseen = 2
+// messageLimits is how many times the limit may be taken by messages, which cannot wait.
+const messageLimits = 2
 
 // The bounds of Budget.Small.
 const (
@@ -84,8 +83,8 @@ func (b *Budget) SetLimit(bytes int64) {
 	b.serve()
 }
 
-// Exceeded reports whether more is held than the limit.
-func (b *Budget) Exceeded() bool { return b.Limit() > 0 && b.Bytes() > b.Limit() }
+// Exceeded reports whether more is held than the limit for those who ask now. It is cheap while little is held.
+func (b *Budget) Exceeded() bool { return b.Bytes() > b.Limit()/8 && b.Bytes() > b.available() }
 
 // Over tells whenever more is taken and the limit is exceeded.
 func (b *Budget) Over() <-chan struct{} { return b.over }
@@ -97,17 +96,7 @@ func (b *Budget) Flooded() bool {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.messages/unforeseen > b.available()
-}
-
-// Surprised reports whether replies that were not expected take so much that others should wait, too.
-func (b *Budget) Surprised() bool {
-	if !b.Exceeded() {
-		return false
-	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return (b.within()-b.messages)/unforeseen > b.Limit()
+	return b.messages/messageLimits > b.available()
 }
 
 // Blocked returns for how long the first in line has waited, or 0 if nobody waits.
@@ -200,7 +189,7 @@ func (b *Budget) inReserve(a *Account, total, available int64) bool {
 	return total <= available/4 && others < available/16
 }
 
-// available returns the limit for those who ask now.
+// available returns the limit for those who ask now. It needs no lock.
 func (b *Budget) available() int64 {
 	switch limit := b.Limit(); {
 	case limit == 0:
@@ -258,7 +247,7 @@ func (b *Budget) serve() {
 }
 
 func (b *Budget) add(bytes int64) {
-	if b.bytes.Add(bytes); bytes > 0 && b.Exceeded() {
+	if b.bytes.Add(bytes); bytes > 0 && b.Limit() > 0 && b.Bytes() > b.Limit() {
 		select {
 		case b.over <- struct{}{}:
 		default:

@@ -131,7 +131,7 @@ func TestMessageCountsOnce(t *testing.T) {
 	first, second := b.NewAccount(), b.NewAccount()
 	first.Share(text)
 	second.Share(text)
-	if b.Bytes() != 2*mb || b.Flooded() || b.Surprised() {
+	if b.Bytes() != 2*mb || b.Flooded() {
 		t.Errorf("%d bytes are held", b.Bytes())
 	}
 	if second.Set(Messages, mb); !b.Flooded() {
@@ -139,29 +139,6 @@ func TestMessageCountsOnce(t *testing.T) {
 	}
 	if second.End(); first.Unshare(make([]byte, len(text))) || !first.Unshare(unsafe.Slice(unsafe.StringData(text), len(text))) || b.Bytes() != 0 {
 		t.Errorf("%d bytes are left", b.Bytes())
-	}
-}
-
-func TestForecast(t *testing.T) {
-	pops := func(key string, n int) (q Question) {
-		for range n {
-			q.Add("LPOP", func() (_, _ []byte) { return nil, []byte(key) })
-		}
-		return q
-	}
-	var f Forecast
-	f.Alert()
-	f.Record(pops("large", 2), 16*mb)
-	f.Record(pops("large", 1), 10)
-	if size, _ := f.Expect(pops("large", 10)); size != 40*mb || f.Idle() {
-		t.Errorf("%d bytes are expected", size)
-	}
-	if _, known := f.Expect(pops("other", 1)); known {
-		t.Error("another queue is known")
-	}
-	f.Age()
-	if f.Age(); !f.Idle() {
-		t.Error("it never rests")
 	}
 }
 

@@ -6,6 +6,4 @@
 //
 // Slow clients keep their memory for any time, so two things go beyond the limit: a small reserve for each size
 // class, and a second overdraft, by which requests pass slow readers and pops pass slow uploads.
-//
-// A [Forecast] guesses the size of replies that must have their memory before they exist.
 package budget
