@@ -13,7 +13,7 @@ import (
 
 // This file connects sessions to package admission.
 
-// heldPoll is how often a pop or a large job that waits for space looks at this node's state.
+// heldPoll is how often a pop that waits for space looks at this node's state.
 const heldPoll = 100 * time.Millisecond
 
 func (s *Server) newAdmission() *admission.Controller {

@@ -18,6 +18,7 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/server/internal/clientmem"
 	"github.com/trivetdb/trivet/node/server/internal/tracking"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -99,9 +100,9 @@ func (a *alone) Write(ctx context.Context, db int, g *fsm.Group) ([]resp.Value, 
 		return nil, 0, ErrNoLeader
 	case a.unknown:
 		return nil, 0, ErrUnknown
-	case a.logFull && g.Size() > surelyFits:
+	case a.logFull && g.Size() > clientmem.SurelyFits:
 		return nil, 0, ErrFull
-	case a.tooLarge.Load() && g.Size() > surelyFits:
+	case a.tooLarge.Load() && g.Size() > clientmem.SurelyFits:
 		v := spec.ErrorID("large-memory").Reply(1)
 		if g.Atomic {
 			v.Str = fsm.ExecAbort + v.Str

@@ -5,6 +5,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/server/internal/clientmem"
 	"github.com/trivetdb/trivet/node/server/internal/command"
 	"github.com/trivetdb/trivet/node/server/internal/latency"
 	"github.com/trivetdb/trivet/resp"
@@ -70,10 +71,10 @@ func (s *session) logSlowGroup(took time.Duration, g *fsm.Group) {
 
 // logSlow is logSlowGroup for what a transaction sent.
 func (tx *transaction) logSlow(s *session, took time.Duration) {
-	var first *queued
+	var first *clientmem.Queued
 	count := 0
-	for i := range tx.queue {
-		if q := &tx.queue[i]; q.row.Command != nil {
+	for i := range tx.Queue {
+		if q := &tx.Queue[i]; q.Row.Command != nil {
 			if count++; first == nil {
 				first = q
 			}
@@ -82,8 +83,8 @@ func (tx *transaction) logSlow(s *session, took time.Duration) {
 	if first == nil {
 		return
 	}
-	if s.srv.latency.Ran(first.row, took) {
-		s.srv.latency.AddSlow(&s.Conn, first.row, took, first.args, count-1)
+	if s.srv.latency.Ran(first.Row, took) {
+		s.srv.latency.AddSlow(&s.Conn, first.Row, took, first.Args, count-1)
 	}
 }
 

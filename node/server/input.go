@@ -6,7 +6,6 @@ import (
 	"os"
 	"time"
 
-	"github.com/trivetdb/trivet/node/server/internal/budget"
 	"github.com/trivetdb/trivet/node/server/internal/client"
 	"github.com/trivetdb/trivet/node/server/internal/netio"
 )
@@ -22,7 +21,7 @@ func (src source) Read(p []byte) (int, error) {
 	commands := int(s.pipelined)
 	s.endPipeline()
 	if s.Ahead.Any() {
-		defer func() { s.Usage.Set(budget.Requests, s.inputBytes()) }()
+		defer s.memory.CountInput()
 		return s.Ahead.Read(p)
 	}
 	if err := s.submit(); err != nil {
@@ -40,7 +39,7 @@ func (src source) Read(p []byte) (int, error) {
 		s.End.Linger = true
 		return 0, io.EOF
 	}
-	if err := s.admitKept(); err != nil {
+	if err := s.memory.AdmitKept(); err != nil {
 		return 0, err
 	}
 	if s.Ahead.Any() { // came while the replies were sent
@@ -154,7 +153,7 @@ func (s *session) mayReadAhead(wake <-chan struct{}, deafAt *int64) bool {
 		}
 		return false
 	}
-	return s.tryTake(budget.Requests, s.inputBytes()) || s.takeUnless(budget.Requests, s.inputBytes(), wake)
+	return s.memory.AwaitInput(wake)
 }
 
 // readAhead reads once from the connection, for later.
@@ -174,7 +173,7 @@ func (s *session) readAhead() {
 		return
 	}
 	s.Received(n)
-	s.Usage.Set(budget.Requests, s.inputBytes())
+	s.memory.CountInput()
 }
 
 // endsNow reports whether the connection closes with the replies that are about to be sent.

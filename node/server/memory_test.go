@@ -148,7 +148,7 @@ func TestStalledClients(t *testing.T) {
 				}
 				patience := defaultWriteTimeout
 				if name == "reads" { // the first has used up the timeout
-					patience /= briefStall
+					patience = 5 * time.Second
 				}
 				if time.Sleep(patience - time.Second); f.ended() > 1 {
 					t.Errorf("%d clients were ended early", f.ended())
@@ -218,7 +218,7 @@ func TestRequestsPassUnreadReplies(t *testing.T) {
 	}
 }
 
-// Pops from many queues cannot be foreseen one by one. They wait once a few have turned out large.
+// Nobody knows what a pop returns before it runs. Large ones wait once the memory is used up.
 func TestUnforeseenReplies(t *testing.T) {
 	withTightMemory(t, func(t *testing.T, f *fixture) {
 		var workers []*wire
@@ -228,7 +228,7 @@ func TestUnforeseenReplies(t *testing.T) {
 			fmt.Fprintf(workers[i], "LPOP %d\r\n", i)
 			synctest.Wait()
 		}
-		if held := f.usage.Bytes(); held > 4*tightMemory || !f.waits() {
+		if held := f.usage.Bytes(); held > 2*tightMemory || !f.waits() {
 			t.Errorf("%d bytes are held, and nobody may be waiting", held)
 		}
 		for _, w := range workers {

@@ -13,9 +13,9 @@ func (s *session) holdBack(r *command.Row, args [][]byte) ([][]byte, error) {
 	if !p.On.Load() || r.Name == "CLIENT|UNPAUSE" {
 		return args, nil
 	}
-	writes := s.mayReplicate(r, args) || r.Name == "EXEC" && s.tx.spooled.commands > 0
-	for _, q := range s.tx.queue {
-		writes = writes || r.Name == "EXEC" && s.mayReplicate(q.row, q.args)
+	writes := s.mayReplicate(r, args) || r.Name == "EXEC" && s.tx.Spooled()
+	for _, q := range s.tx.Queue {
+		writes = writes || r.Name == "EXEC" && s.mayReplicate(q.Row, q.Args)
 	}
 	for waited := false; ; waited = true {
 		b := newBlocked(s)

@@ -7,6 +7,7 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/node/server/internal/client"
+	"github.com/trivetdb/trivet/node/server/internal/clientmem"
 	"github.com/trivetdb/trivet/node/server/internal/command"
 	"github.com/trivetdb/trivet/node/server/internal/pubsub"
 	"github.com/trivetdb/trivet/node/server/internal/reply"
@@ -50,7 +51,7 @@ type subscriptions struct {
 }
 
 // nameBytes is about what the name of a subscription takes besides its text.
-const nameBytes = 4 * wordBytes
+const nameBytes = 4 * clientmem.WordBytes
 
 func (subs *subscriptions) add(k pubsub.Kind, name string) {
 	if subs.names[k] == nil {
@@ -99,7 +100,7 @@ func subscribe(k pubsub.Kind, kind string) func(*session, [][]byte) resp.Value {
 		if s.srv.limited() && s.srv.full(s.Ctx) {
 			return errOOM
 		}
-		if fail := s.cannotKeep(args); fail.IsError() {
+		if fail := s.memory.CannotKeep(args); fail.IsError() {
 			return fail
 		}
 		s.StartPushes()

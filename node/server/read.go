@@ -87,7 +87,7 @@ func (s *session) read(r *command.Row, args [][]byte) (resp.Value, error) {
 		} else if need == 0 {
 			need = limit / 2
 		}
-		if err := s.take(budget.Expected, need+s.Out.Len()); err != nil {
+		if err := s.memory.Take(budget.Expected, need+s.Out.Len()); err != nil {
 			return resp.Nil, err
 		}
 		s.reads.room = max(s.reads.room, need)
@@ -97,7 +97,7 @@ func (s *session) read(r *command.Row, args [][]byte) (resp.Value, error) {
 // readLong answers a read that may need as much as any request. So it first waits for more than the limit on
 // all clients' memory, which one at a time can have.
 func (s *session) readLong(r *command.Row, args [][]byte, limit int) (resp.Value, error) {
-	if err := s.take(budget.Expected, 2*limit); err != nil {
+	if err := s.memory.Take(budget.Expected, 2*limit); err != nil {
 		return resp.Nil, err
 	}
 	if !s.srv.longReads.enter(s.Ctx) {
@@ -117,7 +117,7 @@ func (s *session) keepRead(v *resp.Value, size readSize) bool {
 		s.Usage.Set(budget.Expected, n)
 		return true
 	}
-	if s.tryTake(budget.Expected, n) {
+	if s.memory.TryTake(budget.Expected, n) {
 		return true
 	}
 	s.reads.dropped = n

@@ -16,7 +16,7 @@ const proofTimeout = 20 * time.Millisecond
 // redundant reports whether a transaction only adds a member that its set has already. RQ registers its queue that way
 // before each job, which costs Redis no sync. A linearizable read proves as much as a log entry would.
 func (tx *transaction) redundant(s *session) bool {
-	if len(tx.queue) != 1 || len(tx.watched) > 0 || tx.queue[0].row.Name != "SADD" || len(tx.queue[0].args) != 3 {
+	if len(tx.Queue) != 1 || len(tx.watched) > 0 || tx.Queue[0].Row.Name != "SADD" || len(tx.Queue[0].Args) != 3 {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(s.Ctx, proofTimeout)
@@ -25,7 +25,7 @@ func (tx *transaction) redundant(s *session) bool {
 		return false
 	}
 	has := func(linearizable bool) bool {
-		v, err := s.srv.opts.Backend.Read(ctx, fsm.Request{Command: isMember, Args: tx.queue[0].args, DB: s.Who.DB}, linearizable)
+		v, err := s.srv.opts.Backend.Read(ctx, fsm.Request{Command: isMember, Args: tx.Queue[0].Args, DB: s.Who.DB}, linearizable)
 		return err == nil && v.Kind == resp.Integer && v.Int == 1
 	}
 	return has(false) && has(true) // the first saves a new member the round trip

@@ -92,12 +92,12 @@ func (t *replyTurn) reserve(s *session, g *fsm.Group, fetching int) error {
 		size = max(limit/2, budget.Small)
 	}
 	n := int(min(size+int64(s.Out.Len()), max(limit, limit+1), math.MaxInt))
-	if s.tryTake(budget.Expected, n) {
+	if s.memory.TryTake(budget.Expected, n) {
 		return nil
 	}
 	ctx, cancel := t.whileWanted(s)
 	defer cancel()
-	return s.takeUntil(budget.Expected, n, ctx.Done())
+	return s.memory.TakeUntil(budget.Expected, n, ctx.Done())
 }
 
 // countReplies counts the replies to some writes instead of what was reserved, and returns their size.
@@ -107,7 +107,7 @@ func (s *session) countReplies(replies []resp.Value) (size int) {
 	}
 	if size < s.srv.usage.Small() {
 		s.Usage.Set(budget.Expected, 0)
-	} else if n := replyCopies*size + s.Out.Len(); !s.tryTake(budget.Expected, n) {
+	} else if n := replyCopies*size + s.Out.Len(); !s.memory.TryTake(budget.Expected, n) {
 		s.Usage.Set(budget.Expected, n) // they exist already
 	}
 	return size

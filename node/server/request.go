@@ -9,6 +9,7 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/internal/backend"
+	"github.com/trivetdb/trivet/node/server/internal/budget"
 	"github.com/trivetdb/trivet/node/server/internal/classic"
 	"github.com/trivetdb/trivet/node/server/internal/command"
 	"github.com/trivetdb/trivet/resp"
@@ -26,7 +27,7 @@ func (s *session) nextCommand() error {
 	args, err := s.Reader.ReadCommand()
 	switch {
 	case err == resp.ErrSkip:
-		return s.refuse(s.srv.table.Unknown, s.holds.refusal)
+		return s.refuse(s.srv.table.Unknown, s.memory.Refusal)
 	case err != nil:
 		return err
 	}
@@ -168,7 +169,7 @@ func (s *session) refuse(r *command.Row, fail resp.Value) error {
 // in the order in which it sent them.
 func (s *session) dispatch(r *command.Row, args [][]byte, typed []bool) error {
 	s.ComeIn()
-	s.call.kept, s.call.waited = nil, 0
+	s.call.kept, s.call.waited, s.memory.Waited = nil, 0, 0
 	args, err := s.holdBack(r, args)
 	if err != nil {
 		return err
@@ -261,7 +262,7 @@ func (s *session) finish(r *command.Row, args [][]byte, start time.Time, v resp.
 	if s.call.kept != nil { // the session has read on, over args
 		args = s.call.kept
 	}
-	took := time.Since(start) - s.call.waited
+	took := time.Since(start) - s.call.waited - s.memory.Waited
 	s.observe(r, took, v)
 	s.logSlow(r, took, args)
 	if v.Kind != noReply.Kind {
@@ -279,7 +280,10 @@ func (s *session) finish(r *command.Row, args [][]byte, start time.Time, v resp.
 // passed is called after each command, for what lasts until the next one.
 func (s *session) passed() error {
 	s.ComeIn()
-	s.releaseRequest()
+	if g := s.writes.group; g != nil && s.memory.Request() > 0 { // or the next in line gets the memory of this copy
+		s.Usage.Set(budget.Writes, g.Size())
+	}
+	s.memory.Release()
 	s.endCaching(s.Gauges.Last.Load())
 	switch s.replies {
 	case skipNext:

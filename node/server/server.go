@@ -10,6 +10,7 @@ import (
 	"unsafe"
 
 	"github.com/trivetdb/trivet/node/server/internal/admission"
+	"github.com/trivetdb/trivet/node/server/internal/clientmem"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -20,7 +21,6 @@ import (
 	"github.com/trivetdb/trivet/node/internal/stats"
 	"github.com/trivetdb/trivet/node/internal/tick"
 	"github.com/trivetdb/trivet/node/queues"
-	"github.com/trivetdb/trivet/node/server/internal/budget"
 	"github.com/trivetdb/trivet/node/server/internal/client"
 	"github.com/trivetdb/trivet/node/server/internal/command"
 	"github.com/trivetdb/trivet/node/server/internal/config"
@@ -125,13 +125,11 @@ type Server struct {
 	removed     atomic.Bool // see Dismiss
 	quarantined atomic.Bool // see Quarantine
 
-	usage       *budget.Budget // of all clients
-	parked      parkedPops
-	crowd       *crowd
-	heldUploads reminder
-	counts      counters.Totals
-	info        *info.Reporter
-	flows       stats.Flows
+	usage  *clientmem.Pool
+	parked parkedPops
+	counts counters.Totals
+	info   *info.Reporter
+	flows  stats.Flows
 
 	latency  *latency.Monitor
 	aclLog   stats.ACLLog
@@ -155,7 +153,6 @@ func New(opts Options) *Server {
 	if opts.Hold == nil {
 		opts.Hold = func() fsm.Hold { return fsm.Hold{} }
 	}
-	crowd := &crowd{gauge: opts.Views.Gauge}
 	if opts.Log == nil {
 		opts.Log = slog.New(slog.DiscardHandler)
 	}
@@ -163,15 +160,14 @@ func New(opts Options) *Server {
 		opts:      opts,
 		table:     command.NewTable(),
 		log:       opts.Log,
-		usage:     budget.New(crowd.pressure),
-		crowd:     crowd,
+		usage:     clientmem.NewPool(clientmem.Config{Views: opts.Views, Spool: opts.Spool, LargestWrite: opts.LargestWrite, Expect: opts.Expect, Hold: opts.Hold, Log: opts.Log}),
 		reads:     newSlots(),
 		longReads: make(slots, 1),
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.conns = client.NewRegistry(client.Config{
 		Ctx: s.ctx, Node: opts.Name, FirstID: opts.FirstID, Linearizable: opts.Linearizable, WriteTimeout: opts.WriteTimeout, GuestTime: opts.GuestTime,
-		SessionBytes: int64(unsafe.Sizeof(session{})), Budget: s.usage, Counts: &s.counts, Log: s.log, Backend: opts.Backend, Untracked: s.warnUntracked,
+		SessionBytes: int64(unsafe.Sizeof(session{})), Budget: s.usage.Budget, Counts: &s.counts, Log: s.log, Backend: opts.Backend, Untracked: s.warnUntracked,
 		HasUser: func(name string) bool { return s.users.get().Get(name) != nil },
 	})
 	s.pops = delivery.NewTracker(delivery.Config{Level: func() uint64 { return s.opts.Backend.Level() }, Log: s.log, Write: func(ctx context.Context, g *fsm.Group) ([]resp.Value, error) {
@@ -208,8 +204,7 @@ func (s *Server) Serve(l net.Listener, classic bool) error {
 		go s.info.KeepHistory(s.ctx)
 		go tick.Every(s.ctx.Done(), idleCheck, func() { s.conns.EndIdle(time.Duration(s.settings.Load().Int("timeout", 0)) * time.Second) })
 		go tick.Every(s.ctx.Done(), throttleSweep, s.throttle.Expire)
-		go tick.Every(s.ctx.Done(), idleCheck, (&stallWatch{srv: s}).check)
-		go tick.Every(s.ctx.Done(), idleCheck, s.endSurplusClients)
+		go s.usage.Watch(s.conns)
 		go s.conns.EndFlooded()
 		go s.pops.Run(s.ctx)
 		go s.admission.Run(s.ctx)
@@ -220,12 +215,9 @@ func (s *Server) Serve(l net.Listener, classic bool) error {
 // accept starts a session, or refuses the connection if there are too many.
 func (s *Server) accept(conn net.Conn, classic bool) {
 	se := newSession(s, conn, classic)
-	room := s.crowd.room(s.conns.Total(), func() bool { return s.admission.HasWorker(hostOf(conn)) })
-	if full := s.conns.Start(&se.Conn, min(s.maxClients(), room), se); !full {
-		return
-	}
-	if fit := s.crowd.fit(); fit < s.maxClients() && s.crowd.remind() {
-		s.log.Warn("rejecting connections, because this node has no memory for more; give it more, or connect fewer clients", "fit", fit)
+	room := s.usage.MaxConns(s.conns.Total(), func() bool { return s.admission.HasWorker(hostOf(conn)) })
+	if full := s.conns.Start(&se.Conn, min(s.maxClients(), room), se); full {
+		s.usage.Rejected(s.maxClients())
 	}
 }
 

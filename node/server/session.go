@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/node/server/internal/admission"
+	"github.com/trivetdb/trivet/node/server/internal/clientmem"
 
 	"github.com/trivetdb/trivet/fsm/acl"
-	"github.com/trivetdb/trivet/node/server/internal/budget"
 	"github.com/trivetdb/trivet/node/server/internal/client"
 	"github.com/trivetdb/trivet/node/server/internal/operator"
 	"github.com/trivetdb/trivet/node/server/internal/pubsub"
@@ -24,7 +24,7 @@ type session struct {
 	grants grants // what its user may do
 
 	call      currentCall // the command at hand
-	holds     holdings
+	memory    clientmem.Client
 	reads     reads
 	writes    writes
 	tx        transaction
@@ -49,7 +49,7 @@ type currentCall struct {
 func newSession(srv *Server, conn net.Conn, classic bool) *session {
 	s := &session{srv: srv}
 	srv.conns.Open(&s.Conn, conn, resp.NewReader(source{s}, resp.DefaultLimits))
-	s.Reader.Admit(s.admitRequest)
+	srv.usage.Open(&s.memory, &s.Conn, &s.admission, &s.tx.Transaction, s.submit)
 	s.Classic, s.Simple = classic, classic && srv.opts.SimpleDB
 	s.admission = srv.admission.NewClient(s.Ctx, admitted{s}, hostOf(conn))
 	s.Become(acl.Default)
@@ -137,8 +137,7 @@ func (s *session) release() {
 	} else {
 		s.Usage.End()
 	}
-	s.holds.upload.end()
-	s.tx.end()
+	s.memory.Close()
 	s.Out.Settle(func() bool { return s.Ctx.Err() != nil || s.Ending() })
 	s.srv.pops.End(s.Out)
 	s.Close()
@@ -152,7 +151,6 @@ func (s *session) updateGauges() {
 	g.PSub.Store(int64(len(names[pubsub.Pattern])))
 	g.SSub.Store(int64(len(names[pubsub.ShardChannel])))
 	g.InTx.Store(s.tx.open)
-	g.Commands.Store(int64(s.tx.spooled.commands + len(s.tx.queue)))
 	if len(s.tx.watched) != len(g.WatchedKeys()) { // a command adds keys or drops all
 		keys := s.tx.watched
 		g.Watched.Store(&keys)
@@ -165,10 +163,5 @@ func (s *session) updateGauges() {
 		redirect = t.Redirect
 	}
 	g.Redirect.Store(redirect)
-	g.Queue.Store(int64(s.tx.resident()))
-	if !s.tx.open {
-		s.holds.queue, s.holds.kept = 0, min(s.holds.kept, s.tx.bytes+s.feeds.subs.bytes)
-	}
-	s.Usage.Set(budget.Queue, max(s.tx.resident(), s.holds.queue))
-	s.Usage.Set(budget.Channels, s.feeds.subs.bytes)
+	s.memory.CountKept(s.feeds.subs.bytes)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/server/internal/admission"
 	"github.com/trivetdb/trivet/node/server/internal/budget"
+	"github.com/trivetdb/trivet/node/server/internal/clientmem"
 	"github.com/trivetdb/trivet/node/server/internal/command"
 	"github.com/trivetdb/trivet/node/server/internal/throttle"
 	"github.com/trivetdb/trivet/resp"
@@ -25,7 +26,7 @@ type submission struct {
 
 	// In a pipeline each command is a request, and s.writes describes them. Otherwise the group is one request.
 	indivisible bool
-	queue       []queued // of a transaction
+	queue       []clientmem.Queued // of a transaction
 	pop         *blocked
 
 	ticket    admission.Ticket
@@ -111,8 +112,8 @@ func (p *submission) admit() (admission.Verdict, error) {
 func (p *submission) describe() (r admission.Request) {
 	if p.indivisible {
 		for _, q := range p.queue {
-			if q.row.Command != nil {
-				r.Add(q.row.Command, q.args)
+			if q.Row.Command != nil {
+				r.Add(q.Row.Command, q.Args)
 			}
 		}
 		return r
@@ -186,7 +187,7 @@ func (p *submission) write(g *fsm.Group) (replies []resp.Value, index uint64, er
 		return s.writeSimple(p.db, g)
 	}
 	replies, index, err = s.srv.opts.Backend.Write(s.Ctx, p.db, g)
-	if err != nil && errors.Is(err, ErrFull) && g.Size() > surelyFits { // so that it waits like a small one
+	if err != nil && errors.Is(err, ErrFull) && g.Size() > clientmem.SurelyFits { // so that it waits like a small one
 		return slices.Repeat(p.refusal(errFull)[:1], g.Len()), 0, nil
 	}
 	return replies, index, err
@@ -270,7 +271,7 @@ func (p *submission) identify() []throttle.Request {
 	case p.indivisible:
 		commands := make([]throttle.Command, len(p.queue))
 		for i, q := range p.queue {
-			commands[i] = throttleCommand(q.row, q.args)
+			commands[i] = throttleCommand(q.Row, q.Args)
 		}
 		p.requests = []throttle.Request{throttle.NewRequest(p.s.Who.User, p.db, "EXEC", commands...)}
 	default:

@@ -12,6 +12,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/queues/workarounds"
 	"github.com/trivetdb/trivet/node/server/internal/client"
+	"github.com/trivetdb/trivet/node/server/internal/clientmem"
 	"github.com/trivetdb/trivet/node/server/internal/command"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -37,39 +38,20 @@ var (
 // A transaction is what a session has queued and watches. Nothing of it is in the log before
 // EXEC. EXEC and DISCARD replace it by an empty one.
 type transaction struct {
+	clientmem.Transaction
 	open        bool
-	failed      bool         // a command was refused, so EXEC refuses all
-	errorInside bool         // see workarounds.ErrorInside
-	spooled     spooledQueue // comes before queue, until EXEC
-	queue       []queued
+	failed      bool // a command was refused, so EXEC refuses all
+	errorInside bool // see workarounds.ErrorInside
 	watched     []client.Watched
 	known       map[client.Key]bool // those in watched
-	bytes       int                 // about what all commands and watched take
-	words       int                 // arguments of all commands
 	pops        []numbered          // those of EXEC whose delivery is watched
 }
 
-// weight returns the size of a write that needs as much memory. Unlike the bytes of arguments, the queue's
-// overhead is not copied twice more.
-func (tx *transaction) weight() int { return tx.bytes - tx.words*wordBytes/3*2 }
-
-// resident returns the part of bytes that is in memory.
-func (tx *transaction) resident() int { return tx.bytes - tx.spooled.bytes }
-
 // end replaces the transaction by an empty one.
 func (tx *transaction) end() {
-	tx.spooled.end()
+	tx.End()
 	*tx = transaction{}
 }
-
-type queued struct {
-	row   *command.Row
-	args  [][]byte
-	typed []bool
-}
-
-// wordBytes is about what an argument or a name takes besides its bytes.
-const wordBytes = 64
 
 func multi(s *session, _ [][]byte) resp.Value {
 	if s.tx.open {
@@ -89,7 +71,7 @@ func discard(s *session, _ [][]byte) resp.Value {
 
 func unwatch(s *session, _ [][]byte) resp.Value {
 	for _, w := range s.tx.watched {
-		s.tx.bytes -= len(w.Name) + wordBytes
+		s.tx.Unwatch(w.Name)
 	}
 	s.tx.watched, s.tx.known = nil, nil
 	return resp.OK
@@ -103,7 +85,7 @@ func watch(s *session, args [][]byte) resp.Value {
 	if s.tx.open {
 		return errWatchInMulti
 	}
-	if fail := s.cannotKeep(args); fail.IsError() {
+	if fail := s.memory.CannotKeep(args); fail.IsError() {
 		return fail
 	}
 	for _, key := range args[1:] {
@@ -122,7 +104,7 @@ func watch(s *session, args [][]byte) resp.Value {
 		w.Revision = v.Int
 		s.tx.known[w.Key] = true
 		s.tx.watched = append(s.tx.watched, w)
-		s.tx.bytes += len(w.Name) + wordBytes
+		s.tx.Watch(w.Name)
 	}
 	return resp.OK
 }
@@ -144,30 +126,22 @@ func (s *session) enqueue(r *command.Row, args [][]byte, typed []bool) error {
 			v = errMoved(addr)
 		}
 	}
-	if fail := s.cannotKeep(args); fail.IsError() {
+	if fail := s.memory.CannotKeep(args); fail.IsError() {
 		s.tx.end()
 		s.tx.open, v = true, fail
 	}
 	if s.tx.failed = s.tx.failed || v.IsError(); s.tx.failed {
 		return s.reply(v)
 	}
-	if s.tx.words == 0 {
+	if s.tx.Len() == 0 {
 		s.tx.errorInside = r.Command != nil && workarounds.IgnoresFailedExec(r.Command, args)
 	}
-	s.tx.words += len(args)
-	kept := make([][]byte, len(args))
-	for i, arg := range args {
-		if kept[i] = arg; len(arg) < max(surelyFits, s.holds.request/8*7) || s.holds.request == 0 { // or the reader has let go of it
-			kept[i] = resp.AppendLong(nil, arg)
-		}
-		s.tx.bytes += len(arg) + wordBytes
-	}
-	s.tx.queue = append(s.tx.queue, queued{r, kept, slices.Clone(typed)})
+	s.memory.Enqueue(r, args, typed)
 	return s.reply(v)
 }
 
 func execCommand(s *session, _ [][]byte) resp.Value {
-	inside, commands := s.tx.errorInside && !s.tx.failed, len(s.tx.queue)+s.tx.spooled.commands
+	inside, commands := s.tx.errorInside && !s.tx.failed, s.tx.Len()
 	v := execTransaction(s)
 	if inside && errors.Is(s.call.fault, ErrNoLeader) {
 		v, s.call.fault = s.srv.notDone(s.call.fault), nil
@@ -183,10 +157,12 @@ func execCommand(s *session, _ [][]byte) resp.Value {
 // maxmemory may refuse it, and txWatch if keys are watched. Either has the state skip all
 // that follows.
 func execTransaction(s *session) resp.Value {
-	if fail, err := s.tx.spooled.restore(s); err != nil || fail.IsError() {
-		s.tx.end()
-		s.call.fault = err
-		return fail
+	if !s.tx.failed {
+		if fail, err := s.memory.Restore(s.srv.table); err != nil || fail.IsError() {
+			s.tx.end()
+			s.call.fault = err
+			return errExecBecause(fail)
+		}
 	}
 	tx := s.tx
 	s.tx.end()
@@ -197,7 +173,7 @@ func execTransaction(s *session) resp.Value {
 		return errNoExec
 	case tx.failed:
 		return errExecAbort
-	case slices.ContainsFunc(tx.queue, func(q queued) bool { return s.refusesWrites(q.row) }):
+	case slices.ContainsFunc(tx.Queue, func(q clientmem.Queued) bool { return s.refusesWrites(q.Row) }):
 		return errExecBecause(fsm.ErrReadOnly)
 	}
 	db := s.Who.DB
@@ -209,8 +185,8 @@ func execTransaction(s *session) resp.Value {
 	if len(tx.watched) > 0 {
 		group.Add(txWatch, tx.watchArgs(), nil)
 	}
-	replies := make([]resp.Value, len(tx.queue))
-	large := tx.bytes >= maxGroupBytes
+	replies := make([]resp.Value, len(tx.Queue))
+	large := tx.Resident() >= maxGroupBytes
 	if large {
 		group.Grow(tx.encodedBytes())
 	}
@@ -232,7 +208,7 @@ func execTransaction(s *session) resp.Value {
 		tx.answer(s, []resp.Value{resp.Int(0)}, []int{0}, replies, time.Since(began))
 		return resp.List(replies...)
 	}
-	s.End.Changing.Store(slices.ContainsFunc(tx.queue, func(q queued) bool { return q.row.ChangesUsers }))
+	s.End.Changing.Store(slices.ContainsFunc(tx.Queue, func(q clientmem.Queued) bool { return q.Row.ChangesUsers }))
 	defer s.End.Changing.Store(false)
 	s.HoldPushes() // until EXEC is answered; see finish
 	got, index, err := tx.propose(s, db, &group)
@@ -253,12 +229,12 @@ func execTransaction(s *session) resp.Value {
 // propose has the group applied.
 func (tx *transaction) propose(s *session, db int, group *fsm.Group) ([]resp.Value, uint64, error) {
 	group.Yields = group.Atomic
-	p := submission{s: s, db: db, whole: group, rest: group, indivisible: true, queue: tx.queue}
+	p := submission{s: s, db: db, whole: group, rest: group, indivisible: true, queue: tx.Queue}
 	p.turn = replyTurn{pops: len(tx.pops) > 0, onlyTakes: true, firm: !group.Atomic}
-	for _, q := range tx.queue {
-		p.lua = p.lua || q.row.RunsLua()
-		p.turn.pops = p.turn.pops || q.row.Fetches(q.args)
-		p.turn.onlyTakes = p.turn.onlyTakes && !q.row.OutlastsClient()
+	for _, q := range tx.Queue {
+		p.lua = p.lua || q.Row.RunsLua()
+		p.turn.pops = p.turn.pops || q.Row.Fetches(q.Args)
+		p.turn.onlyTakes = p.turn.onlyTakes && !q.Row.OutlastsClient()
 	}
 	err := p.run()
 	s.call.waited += p.ticket.Waited
@@ -271,10 +247,10 @@ const afterGroup = -2
 // unsubscribe runs the commands that end subscriptions. They come last, so that the client still gets what
 // the transaction has published.
 func (tx *transaction) unsubscribe(s *session, at []int, replies []resp.Value) {
-	for i, q := range tx.queue {
+	for i, q := range tx.Queue {
 		if at[i] == afterGroup {
 			s.awaitWrites(false)
-			replies[i] = s.local(q.row, q.args)
+			replies[i] = s.local(q.Row, q.Args)
 		}
 	}
 }
@@ -315,28 +291,28 @@ func (tx *transaction) answer(s *session, got []resp.Value, at []int, replies []
 		if n < 0 {
 			continue
 		}
-		q := &tx.queue[i]
+		q := &tx.Queue[i]
 		v := got[n]
 		if len(tx.pops) > 0 && tx.pops[0].place == n {
 			s.took(s.brings(tx.pops[0], &v))
 			tx.pops = tx.pops[1:]
 		}
-		if q.row.MayTake(q.args) {
-			s.took(q.row.Taken(&v))
+		if q.Row.MayTake(q.Args) {
+			s.took(q.Row.Taken(&v))
 		}
 		replies[i] = v
-		s.writes.pushed.note(q.row, q.args)
-		if q.row.Flags&spec.PubSub != 0 {
-			replies[i] = resp.Int(s.srv.receivers(q.row, q.args))
+		s.writes.pushed.note(q.Row, q.Args)
+		if q.Row.Flags&spec.PubSub != 0 {
+			replies[i] = resp.Int(s.srv.receivers(q.Row, q.Args))
 		}
-		s.observe(q.row, took, v)
+		s.observe(q.Row, took, v)
 	}
 	tx.logSlow(s, took)
 }
 
 func (tx *transaction) encodedBytes() (n int) {
-	for _, q := range tx.queue {
-		n += encodedBytes(q.args)
+	for _, q := range tx.Queue {
+		n += encodedBytes(q.Args)
 	}
 	return n
 }
@@ -344,18 +320,18 @@ func (tx *transaction) encodedBytes() (n int) {
 // shareArgs frees the queue's copies of the arguments that are in the group, which may have to wait long.
 func (tx *transaction) shareArgs(group *fsm.Group, at []int) {
 	place := 0
-	for i, q := range tx.queue {
-		if at[i] >= 0 && !q.row.ChangesUsers {
+	for i, q := range tx.Queue {
+		if at[i] >= 0 && !q.Row.ChangesUsers {
 			group, place = group.From(at[i]-place), at[i]
 			sent := group.First()
-			copy(q.args[1:], sent[len(sent)-len(q.args)+1:])
+			copy(q.Args[1:], sent[len(sent)-len(q.Args)+1:])
 		}
 	}
 }
 
 // grows reports whether some queued command may make the data grow.
 func (tx *transaction) grows() bool {
-	return slices.ContainsFunc(tx.queue, func(q queued) bool { return q.row.Flags&spec.DenyOOM != 0 })
+	return slices.ContainsFunc(tx.Queue, func(q clientmem.Queued) bool { return q.Row.Flags&spec.DenyOOM != 0 })
 }
 
 // build runs the queued commands that are local, and adds the others to the group. It
@@ -363,48 +339,48 @@ func (tx *transaction) grows() bool {
 // already, or afterGroup. If it fails, nothing may be carried out.
 func (tx *transaction) build(s *session, group *fsm.Group, db int, replies []resp.Value) (at []int, fail resp.Value) {
 	var users *acl.Users // as the commands will find them
-	at = make([]int, len(tx.queue))
-	for i, q := range tx.queue {
+	at = make([]int, len(tx.Queue))
+	for i, q := range tx.Queue {
 		at[i] = -1
-		why, fail := s.judge(q.row, q.args)
+		why, fail := s.judge(q.Row, q.Args)
 		switch {
 		case fail.IsError():
 			return nil, fail
 		case why == acl.DeniedPattern:
-			replies[i] = fsm.SortDenied(q.args)
+			replies[i] = fsm.SortDenied(q.Args)
 			continue
 		case why != acl.Allowed:
 			replies[i] = errDeniedNow(why)
 			continue
 		}
-		s.showMonitors(q.row, q.args)
-		if q.row.EndsSubscription() {
+		s.showMonitors(q.Row, q.Args)
+		if q.Row.EndsSubscription() {
 			at[i] = afterGroup
 			continue
 		}
-		if q.row.Command == nil {
-			replies[i] = s.local(q.row, q.args)
+		if q.Row.Command == nil {
+			replies[i] = s.local(q.Row, q.Args)
 			continue
 		}
 		if s.Who.DB != db {
 			db = s.Who.DB
 			group.Add(txSelect, [][]byte{nil, strconv.AppendInt(nil, int64(db), 10)}, nil)
 		}
-		c, args, typed := q.row.Command, q.args, q.typed
-		if q.row.Special {
-			if users == nil && q.row.ChangesUsers {
+		c, args, typed := q.Row.Command, q.Args, q.Typed
+		if q.Row.Special {
+			if users == nil && q.Row.ChangesUsers {
 				users = s.srv.users.get()
 			}
-			if c, args, replies[i] = s.outgoing(q.row, args, &users); replies[i].IsError() {
+			if c, args, replies[i] = s.outgoing(q.Row, args, &users); replies[i].IsError() {
 				continue
 			}
 			typed = nil
 		}
-		s.trackLogged(q.row, q.args)
+		s.trackLogged(q.Row, q.Args)
 		at[i] = group.Len()
-		number := s.popNumber(q.row, q.args)
+		number := s.popNumber(q.Row, q.Args)
 		if number != 0 {
-			tx.pops = append(tx.pops, numbered{q.row, at[i], number})
+			tx.pops = append(tx.pops, numbered{q.Row, at[i], number})
 		}
 		group.AddPop(number, c, args, typed)
 	}

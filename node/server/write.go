@@ -105,7 +105,7 @@ func (s *session) write(r *command.Row, args [][]byte, typed []bool) error {
 	if fetches {
 		w.fetching = append(w.fetching, len(w.rows))
 	}
-	if s.holds.request > 0 {
+	if s.memory.Request() > 0 {
 		w.group.Grow(encodedBytes(args))
 	}
 	w.group.AddPop(number, c, args, typed)
@@ -129,7 +129,11 @@ func (s *session) write(r *command.Row, args [][]byte, typed []bool) error {
 // encodedBytes returns at least how many bytes a command adds to a group.
 func encodedBytes(args [][]byte) int {
 	const wrappers, head = 128, 4
-	return wrappers + head*len(args) + argBytes(args)
+	n := wrappers
+	for _, arg := range args {
+		n += head + len(arg)
+	}
+	return n
 }
 
 // submit has the group at hand applied, and queues the replies. The error ends the session.
@@ -150,7 +154,7 @@ func (s *session) submit() error {
 		w.pops, w.sent = room, submission{}
 		s.End.Changing.Store(false)
 	}()
-	s.Usage.Set(budget.Writes, group.Size()-s.holds.request)
+	s.Usage.Set(budget.Writes, group.Size()-s.memory.Request())
 	s.Gauges.Args.Store(int64(group.Size()))
 	s.HoldPushes()
 	defer s.ReleasePushes()

@@ -89,6 +89,8 @@ var arrows = append(machineArrows, []arrow{
 		"transport", "fsm", "fsm/num", "resp"}},
 	{[]string{front + "latency"}, []string{front + "client", front + "command", front + "reply", "node/internal/stats", "fsm", "fsm/num", "fsm/spec", "resp"}},
 	{[]string{front + "config"}, []string{front + "latency", front + "netio", front + "reply", "node/internal/backend", "fsm", "fsm/acl", "fsm/cost", "resp"}},
+	{[]string{front + "clientmem"}, []string{front + "admission", front + "budget", front + "client", front + "command", front + "counters", "node/internal/pressure", "node/internal/spool",
+		"node/internal/task", "node/internal/tick", "fsm", "fsm/spec", "resp"}},
 	{[]string{front + "operator"}, []string{front + "counters", front + "reply", "node/internal/backend", "node/internal/pressure", "fsm", "fsm/acl", "fsm/cost", "fsm/num", "fsm/spec", "resp"}},
 	{[]string{front + "info"}, []string{front + "budget", front + "client", front + "counters", front + "reply", "node/internal/backend", "node/internal/pressure", "node/internal/task", "node/memory", "node/internal/tick",
 		"node/server/internal/pubsub", "node/internal/stats", "node/server/internal/tracking", "fsm", "fsm/acl", "resp"}},

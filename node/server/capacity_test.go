@@ -8,10 +8,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/internal/pressure"
-	"github.com/trivetdb/trivet/node/server/internal/budget"
 	"github.com/trivetdb/trivet/node/server/internal/client"
+	"github.com/trivetdb/trivet/node/server/internal/clientmem"
 )
 
 // A fixedHeap has as many live bytes as a test says.
@@ -25,7 +24,7 @@ func TestConnectionsGetWhatTheHeapLeaves(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const assured, clients = 10, 40
 		heap := new(fixedHeap)
-		f := startInMemory(t, Options{Views: &pressure.Views{Gauge: pressure.Gauge{Heap: heap, Memory: 32 * assured * clientStack}}})
+		f := startInMemory(t, Options{Views: &pressure.Views{Gauge: pressure.Gauge{Heap: heap, Memory: 32 * assured * clientmem.ConnBytes}}})
 		var idle []*wire
 		for i := range clients {
 			w := f.patientClient()
@@ -35,7 +34,7 @@ func TestConnectionsGetWhatTheHeapLeaves(t *testing.T) {
 				io.WriteString(w, "BRPOP q 0\r\n")
 			}
 		}
-		heap.Store(32 * assured * clientStack)
+		heap.Store(32 * assured * clientmem.ConnBytes)
 		time.Sleep(time.Second)
 		if left := f.conns.Total(); left != assured || f.ended() != clients-assured {
 			t.Errorf("%d connections are left, and %d were ended", left, f.ended())
@@ -55,19 +54,19 @@ func TestConnectionsGetWhatTheHeapLeaves(t *testing.T) {
 
 // A request's memory is not given to the next in line while its write waits for the log.
 func TestWritesKeepTheirMemory(t *testing.T) {
-	b := budget.New(nil)
-	b.SetLimit(tightMemory)
-	s := new(session)
-	s.Usage, s.holds.request, s.writes.group = b.NewAccount(), jobBytes, new(fsm.Group)
-	s.Usage.Set(budget.Requests, jobBytes)
-	s.writes.group.Add(fsm.Lookup("LPUSH"), [][]byte{nil, []byte("q"), []byte(job)}, nil)
-	if s.releaseRequest(); b.Bytes() < jobBytes {
-		t.Errorf("%d bytes are counted", b.Bytes())
-	}
+	withTightMemory(t, func(t *testing.T, f *fixture) {
+		slowLog := make(chan struct{})
+		defer close(slowLog)
+		f.node.set(func() { f.node.hold = slowLog })
+		go io.WriteString(f.patientClient(), encoded("LPUSH", "q", job[:maxGroupBytes/2])+"LPUSH q small\r\n")
+		if synctest.Wait(); f.usage.Bytes() < maxGroupBytes/2 {
+			t.Errorf("%d bytes are counted", f.usage.Bytes())
+		}
+	})
 }
 
-// Requests that are small for a few clients have to take turns in a crowd.
-func TestCrowdTakesTurns(t *testing.T) {
+// Requests that are small for a few clients have to take turns among a thousand.
+func TestManyClientsTakeTurns(t *testing.T) {
 	withTightMemory(t, func(t *testing.T, f *fixture) {
 		var clients []*wire
 		for range 1000 {
