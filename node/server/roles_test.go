@@ -319,7 +319,7 @@ func TestSharedProducersDoNotStopWorkers(t *testing.T) {
 func TestWorkerWaitsForSpace(t *testing.T) {
 	for name, c := range map[string]struct{ fill, free []string }{
 		"reserve":   {[]string{"SETRANGE", "results", "67060000", "x"}, []string{"DEL", "results"}},
-		"allowance": {[]string{"SETTINGS|DISK", "0", "1"}, []string{"SETTINGS|DISK", "1000000", "1"}},
+		"allowance": {[]string{"SETTINGS|DISK", "0", "1"}, []string{"SETTINGS|DISK", "100000000", "1"}},
 	} {
 		onFullNode(t, func(t *testing.T, n fullNode) {
 			worker, second, result := n.from("a"), n.from("a"), strings.Repeat("r", 60_000)

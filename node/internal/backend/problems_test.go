@@ -3,6 +3,7 @@ package backend
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -39,4 +40,12 @@ func TestSharedMachine(t *testing.T) {
 		}
 	}
 	try(nil)
+}
+
+func TestSharedHostsOfAllMembers(t *testing.T) {
+	s := ClusterStatus{Members: []Member{{Name: "a", SharedHosts: "10.0.0.2, 10.0.0.3"}, {Name: "b"}, {Name: "c", SharedHosts: "10.0.0.1, 10.0.0.2"}}}
+	found := slices.DeleteFunc(s.Diagnose(), func(p Problem) bool { return p.Check != CheckWorkers })
+	if len(found) != 1 || found[0].Failure || !strings.Contains(found[0].What, "from 10.0.0.1, 10.0.0.2, 10.0.0.3 have") || !strings.Contains(found[0].Advice, "worker-users") {
+		t.Errorf("%+v", found)
+	}
 }

@@ -25,14 +25,9 @@ const (
 )
 
 // hold has a refused request wait until it may be sent again, and permits what it needs.
-func (c *Client) hold(t *Ticket, role Role, r Request) error {
-	a := &t.first
-	refusal := a.refusal
-	a.refusal = fsm.Refusal{}
-	jobs := max(refusal.Jobs, r.jobs)
+func (c *Client) hold(t *Ticket, role Role, r Request, refusal fsm.Refusal) error {
+	a, jobs := &t.first, max(refusal.Jobs, r.jobs)
 	switch {
-	case !refusal.Reply.IsError():
-		return nil
 	case a.sentAsWorker:
 		return c.awaitSpace(t, jobs > 0 || r.mayTake)
 	case a.worker:

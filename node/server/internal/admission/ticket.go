@@ -32,12 +32,14 @@ type Ticket struct {
 
 // An attempt is what is known of the first request that has not run.
 type attempt struct {
-	refusal         fsm.Refusal // the last one, which has not been dealt with; its Reply is no error if there is none
+	refusal         fsm.Refusal // the last one, which has not been dealt with
 	worker, reserve bool        // see fsm.Group
 	granted         bool        // reserve is a Producer's grant
 	sentAsWorker    bool        // so only space was lacking
 	pause           time.Duration
 }
+
+func (a *attempt) refused() bool { return a.refusal.Reply.IsError() }
 
 // Holding reports whether the next Admit may wait, so that earlier replies should go out first.
 func (t *Ticket) Holding() bool { return t.single }
@@ -79,42 +81,50 @@ func (c *Client) AdmitPop(g *fsm.Group) {
 }
 
 func (c *Client) decide(t *Ticket, r Request) (Verdict, error) {
-	a, role, reserve := &t.first, c.Role(), c.c.Reserve()
-	t.final = t.final && role == Producer
-	if !a.refusal.Reply.IsError() && !a.worker && !a.reserve {
+	a, role := &t.first, c.Role()
+	if !a.refused() && !a.worker && !a.reserve {
+		reserve := c.c.Reserve()
 		a.refusal = c.foresee(role, r, reserve)
-		a.reserve = !a.refusal.Reply.IsError() && reserve.Size > 0 && mayStore(role, r, reserve)
+		a.reserve = !a.refused() && reserve.Size > 0 && mayStore(role, r, reserve)
 	}
-	if a.refusal.Reply.IsError() {
-		t.single, t.final = true, false
-		a.worker = a.worker || r.Exempt
-		if role == Producer && !a.worker && !t.caughtUp {
-			t.caughtUp = true
-			_, _ = c.c.Backend.CatchUp(c.ctx, true) // without a leader, what the node knows has to do
-			role = c.Role()
-		}
-		if role == Producer && !a.worker && !c.excuse(a, r) {
-			reply := a.refusal.Reply
-			t.first, t.final = attempt{}, true
-			c.delayRefusal(t)
-			return Verdict{Refusal: reply}, nil
-		}
-		if err := c.hold(t, role, r); err != nil {
-			return Verdict{}, err
-		}
+	if !a.refused() {
+		return Verdict{Send: c.portion(t, role, r)}, nil
 	}
+	t.single, t.final = true, false
+	a.worker = a.worker || r.Exempt
+	if role == Producer && !a.worker && !t.caughtUp {
+		t.caughtUp = true
+		_, _ = c.c.Backend.CatchUp(c.ctx, true) // without a leader, what the node knows has to do
+		role = c.Role()
+	}
+	refusal := a.refusal
+	a.refusal = fsm.Refusal{}
 	switch {
-	case role == Producer && c.c.diskFull.Load(): // each is looked at before it takes space in the log
-		t.final = false
-	case t.final:
-		return Verdict{Send: r.Alike}, nil
-	case role == Unknown && !fsm.FeaturePermits.On(c.c.Backend.Level()): // the state would go on after a refusal
-	case !t.single && a.reserve && !r.stores: // the permit is not for what follows
-		return Verdict{Send: r.Alike}, nil
-	case !t.single:
-		return Verdict{}, nil
+	case role != Producer || a.worker:
+		return Verdict{Send: 1}, c.hold(t, role, r, refusal)
+	case c.excuse(a, r, refusal):
+		return Verdict{Send: 1}, nil
 	}
-	return Verdict{Send: 1}, nil
+	t.first, t.final = attempt{}, true
+	c.delayRefusal(t)
+	return Verdict{Refusal: refusal.Reply}, nil
+}
+
+// portion returns Verdict.Send for requests that have not been refused.
+func (c *Client) portion(t *Ticket, role Role, r Request) int {
+	screened := role == Producer && c.c.diskFull.Load() // each is looked at before it takes space in the log
+	t.final = t.final && role == Producer && !screened
+	switch {
+	case t.final:
+		return r.Alike
+	case t.single, screened:
+		return 1
+	case role == Unknown && !fsm.FeaturePermits.On(c.c.Backend.Level()): // the state would go on after a refusal
+		return 1
+	case t.first.reserve && !r.stores: // the permit is not for what follows
+		return r.Alike
+	}
+	return 0
 }
 
 // foresee returns the refusal that the state is sure to give, if there is one. On a full disk the log has no space to spare.
@@ -139,22 +149,20 @@ func mayStore(role Role, r Request, reserve fsm.Reserve) bool {
 
 // excuse reports whether a Producer's refused request gets another attempt, and permits it. A connection may put
 // back the jobs that it has taken, and store what a worker needs to start.
-func (c *Client) excuse(a *attempt, r Request) bool {
-	jobs, bytes := max(a.refusal.Jobs, r.jobs), cmp.Or(a.refusal.Bytes, int64(r.bytes))
-	switch {
-	case jobs > 0 && jobs <= c.credit:
-		c.credit -= jobs
-		a.worker = true
-	case jobs > 0 || a.reserve:
-		return false
-	case !r.produces && c.granted+bytes <= connectionGrant && c.c.grants.take(c.host, bytes):
-		c.granted += bytes
-		a.reserve, a.granted = true, true
+func (c *Client) excuse(a *attempt, r Request, refusal fsm.Refusal) bool {
+	if jobs := max(refusal.Jobs, r.jobs); jobs > 0 {
+		a.worker = jobs <= c.credit
+		if a.worker {
+			c.credit -= jobs
+		}
+		return a.worker
 	}
-	if !a.worker && !a.reserve {
+	bytes := cmp.Or(refusal.Bytes, int64(r.bytes))
+	if a.reserve || r.produces || c.granted+bytes > connectionGrant || !c.c.grants.take(c.host, bytes) {
 		return false
 	}
-	a.refusal = fsm.Refusal{}
+	c.granted += bytes
+	a.reserve, a.granted = true, true
 	return true
 }
 
