@@ -19,7 +19,7 @@ func TestRulesAboutAbsentCommands(t *testing.T) {
 		"+@search (-@array +get +@json) (+@array)":        "-@all (resetchannels -@all +get) (resetchannels -@all)",
 	} {
 		w.ask("ACL SETUSER joe reset "+rules, "+OK\r\n")
-		if got := f.users.get().Get("joe").Line(); !strings.HasSuffix(got, "resetchannels "+want) {
+		if got := f.KnownUsers().Get("joe").Line(); !strings.HasSuffix(got, "resetchannels "+want) {
 			t.Errorf("%s: got %s, want %s", rules, got, want)
 		}
 		// The log has only what every release accepts: no category that it does not know.

@@ -20,8 +20,8 @@ func (s *session) awaitWrites(anyNode bool) {
 			s.reads.fresh, s.reads.now = true, now // the rest of a pipeline need not ask again
 		}
 	}
-	if s.feeds.any() {
-		s.srv.hub.AwaitDelivered(ctx)
+	if s.feeds.Subscribes() {
+		s.srv.Hub.AwaitDelivered(ctx)
 	}
 }
 
@@ -37,9 +37,29 @@ func afterWrites(run localFunc) localFunc {
 // writes must not be among them. For a client that gets some already, runLocal has waited.
 func beginsFeed(run localFunc) localFunc {
 	return func(s *session, args [][]byte) resp.Value {
-		if !s.feeds.fed() {
+		if !s.feeds.Fed() {
 			s.awaitWrites(s.Who.Linearizable)
 		}
 		return run(s, args)
 	}
+}
+
+// Missed says that messages were published which this node will never have. The
+// connections of all subscribers are closed, as their clients would not notice otherwise.
+func (s *Server) Missed() {
+	s.flows.Reset()
+	s.DropSubscribers("this node was so far behind that the leader sent it a snapshot, without the messages that were published meanwhile")
+}
+
+// subscribing is for SUBSCRIBE and its variants, whose names the node has to keep.
+func subscribing(run localFunc) localFunc {
+	return beginsFeed(func(s *session, args [][]byte) resp.Value {
+		if s.srv.limited() && s.srv.full(s.Ctx) {
+			return errOOM
+		}
+		if fail := s.memory.CannotKeep(args); fail.IsError() {
+			return fail
+		}
+		return run(s, args)
+	})
 }

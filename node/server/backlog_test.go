@@ -81,18 +81,3 @@ func TestOversizedReply(t *testing.T) {
 	admin.send("LRANGE l 0 -1\r\n")
 	admin.closed()
 }
-
-// A node with much memory takes larger requests.
-func TestRequestLimitsGrow(t *testing.T) {
-	for memory, want := range map[int64]resp.Limits{
-		0:         {Args: 1 << 20, Total: 128 << 20},
-		192 << 20: {Args: 1 << 20, Total: 128 << 20},
-		384 << 20: {Args: 2 << 20, Total: 256 << 20},
-		64 << 30:  {Args: 8 << 20, Total: 1 << 30},
-	} {
-		s := &session{srv: &Server{opts: Options{ClientMemory: memory}}}
-		if got := s.requestLimits(); got.Args != want.Args || got.Total != want.Total || got.Bulk != resp.DefaultLimits.Bulk {
-			t.Errorf("with %d bytes for clients: %+v", memory, got)
-		}
-	}
-}

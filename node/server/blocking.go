@@ -49,7 +49,7 @@ func newBlocked(s *session) *blocked {
 // client had not waited. Ready has it tried at once, without a place in the queue, if nobody
 // waits for the same.
 func (s *session) block(r *command.Row, args [][]byte, typed []bool) (v resp.Value, began time.Time, err error) {
-	s.showMonitors(r, args)
+	s.feeds.ShowMonitors(r, args)
 	began = time.Now()
 	w, fail := fsm.WaitOf(r.Command, args)
 	if fail.IsError() {
@@ -149,7 +149,7 @@ func (b *blocked) try(woken bool) (v resp.Value, _ error) {
 			b.Writing.Store(false)
 		}
 	}()
-	if fail := s.permit(b.Row, b.Args); fail.IsError() {
+	if fail := s.grants.Permit(b.Row, b.Args); fail.IsError() {
 		return fail, nil
 	}
 	if b.Row.Flags&spec.Read != 0 {
@@ -192,7 +192,7 @@ func (b *blocked) try(woken bool) (v resp.Value, _ error) {
 		_ = task.Sleep(s.Ctx, retryPause) // a closed connection shows when the client waits on
 	}
 	if !nullOf(v) {
-		s.awaitInvalidations(nil)
+		s.feeds.AwaitInvalidations(nil)
 	}
 	if b.Row.MayTake(b.Args) {
 		s.took(b.Row.Taken(&v))

@@ -6,9 +6,12 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/trivetdb/trivet/node/server/internal/access"
 	"github.com/trivetdb/trivet/node/server/internal/client"
 	"github.com/trivetdb/trivet/node/server/internal/command"
+	"github.com/trivetdb/trivet/node/server/internal/feed"
 	"github.com/trivetdb/trivet/node/server/internal/info"
+	"github.com/trivetdb/trivet/node/server/internal/operator"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -27,19 +30,19 @@ func ofNode(family map[string]func(args [][]byte) resp.Value) code {
 	return all
 }
 
-// ofConn adapts functions that need no more than the connection.
-func ofConn(family map[string]client.Func) code {
+// ofPart adapts functions that need only one part of the session.
+func ofPart[P any](family map[string]func(P, [][]byte) resp.Value, part func(*session) P) code {
 	all := code{}
 	for name, run := range family {
-		all[name] = func(s *session, args [][]byte) resp.Value { return run(&s.Conn, args) }
+		all[name] = func(s *session, args [][]byte) resp.Value { return run(part(s), args) }
 	}
 	return all
 }
 
-// everywhere is client.Everywhere for a function of this package.
-func everywhere(run localFunc, merge func([]resp.Value) resp.Value) localFunc {
-	return func(s *session, args [][]byte) resp.Value {
-		return client.Everywhere(func(*client.Conn, [][]byte) resp.Value { return run(s, args) }, merge)(&s.Conn, args)
+// wrap replaces the functions with these names.
+func (c code) wrap(by func(localFunc) localFunc, names ...string) {
+	for _, name := range names {
+		c[name] = by(c[name])
 	}
 }
 
@@ -47,14 +50,24 @@ func everywhere(run localFunc, merge func([]resp.Value) resp.Value) localFunc {
 // other, so that any start or test finds a forgotten one.
 func (s *Server) bind() []localFunc {
 	all := code{}
+	conn := func(s *session) *client.Conn { return &s.Conn }
 	for _, family := range []code{
-		connectionCode, ofConn(client.Commands()), ofNode(s.table.Commands()), infoCode, configCode, queueCode, transactionCode, scriptCode, pubsubCode,
-		trackingCode, ofNode(s.latency.Commands()), monitorCode, waitCode, debugCode,
-		ofConn(map[string]client.Func{"RAFT|HISTORY": client.Everywhere(s.info.History, info.JoinHistories)}),
-		lolwutCode, aclCode, simpleCode, operatorCode(),
+		connectionCode, infoCode, configCode, queueCode, transactionCode, scriptCode, waitCode, debugCode, lolwutCode, simpleCode,
+		ofNode(s.table.Commands()),
+		ofNode(s.latency.Commands()),
+		ofPart(client.Commands(), conn),
+		ofPart(feed.Queries(s.Service), conn),
+		ofPart(map[string]client.Func{"RAFT|HISTORY": client.Everywhere(s.info.History, info.JoinHistories)}, conn),
+		ofPart(access.Commands(), func(s *session) *access.Grants { return &s.grants }),
+		ofPart(feed.Commands(), func(s *session) *feed.Client { return &s.feeds }),
+		ofPart(operator.Commands(), (*session).operatorSession),
 	} {
 		maps.Copy(all, family)
 	}
+	all.wrap(upToDate, "ACL|GETUSER", "ACL|LIST", "ACL|USERS")
+	all.wrap(afterWrites, "ACL|LOG")
+	all.wrap(beginsFeed, "CLIENT|TRACKING")
+	all.wrap(subscribing, "SUBSCRIBE", "PSUBSCRIBE", "SSUBSCRIBE")
 	funcs := make([]localFunc, len(s.table.All))
 	for i, r := range s.table.All {
 		funcs[i] = all[r.Name]

@@ -3,7 +3,6 @@ package server
 import (
 	"bytes"
 
-	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/node/server/internal/client"
 	"github.com/trivetdb/trivet/resp"
@@ -11,16 +10,16 @@ import (
 
 // connectionCode has the commands that need neither data nor a leader.
 var connectionCode = code{
-	"PING":  ping,
-	"HELLO": hello,
-	"AUTH":  auth,
-	"RESET": reset,
+	"CLIENT|REPLY": clientReply,
+	"PING":         ping,
+	"HELLO":        hello,
+	"RESET":        reset,
 }
 
 // ping answers subscribers of RESP2 with an array, as they take all that comes for messages.
 func ping(s *session, args [][]byte) resp.Value {
 	switch {
-	case s.listens() && len(args) < 3: // RESP2 subscribers get a reply in the form of a message
+	case s.feeds.SubscriberMode() && len(args) < 3: // RESP2 subscribers get a reply in the form of a message
 		return resp.Strs("pong", string(bytes.Join(args[1:], nil)))
 	}
 	switch len(args) {
@@ -44,38 +43,13 @@ func reset(s *session, _ [][]byte) resp.Value {
 		}
 	})
 	s.tx.end()
-	s.leaveChannels()
-	s.srv.tracked.Stop(&s.feeds.tracking)
-	s.leaveMonitors()
+	s.feeds.Leave()
 	if s.replies != skipThis {
 		s.replies = repliesOn
 	}
 	s.Gauges.NoTouch.Store(false)
-	s.become(acl.Default)
-	s.trust(false)
-	s.admit()
+	s.grants.Reset()
 	return resp.Status("RESET")
-}
-
-// auth refuses a password for a default user that needs none, as Redis does: the client is
-// probably misconfigured.
-func auth(s *session, args [][]byte) resp.Value {
-	user := []byte(acl.Default)
-	switch {
-	case len(args) > 3:
-		return errSyntax
-	case len(args) == 3:
-		user = args[1]
-	case s.srv.users.get().Get(acl.Default).NoPass:
-		// A client with a password may know more than a node that has just started.
-		if !s.settle() {
-			return s.srv.loading()
-		}
-		if s.srv.users.get().Get(acl.Default).NoPass {
-			return errNoPassword
-		}
-	}
-	return s.authenticate(args[0], user, args[len(args)-1])
 }
 
 // helloOptions are the options of HELLO; nil for one that is missing.
@@ -126,11 +100,11 @@ func hello(s *session, args [][]byte) resp.Value {
 		}
 	}
 	if o.user != nil {
-		if v := s.authenticate(args[0], o.user, o.password); v.IsError() {
+		if v := s.grants.Authenticate(args[0], o.user, o.password); v.IsError() {
 			return v
 		}
 	}
-	if !s.Who.Authed && !s.admit() {
+	if !s.Who.Authed && !s.grants.Admit() {
 		return errHelloNoAuth
 	}
 	s.Set(func(who *client.Identity) {

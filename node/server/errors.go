@@ -12,10 +12,7 @@ import (
 
 // Error replies, word for word those of Redis if it has them.
 var (
-	errNoAuth       = resp.Err("NOAUTH Authentication required.")
 	errHelloNoAuth  = resp.Err("NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO AUTH <user> <pass> option can be used to authenticate the client and select the RESP protocol version at the same time")
-	errWrongPass    = resp.Err("WRONGPASS invalid username-password pair or user is disabled.")
-	errNoPassword   = resp.Err("ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?")
 	errNoProto      = resp.Err("NOPROTO unsupported protocol version")
 	errProtoInteger = resp.Err("ERR Protocol version is not an integer or out of range")
 	errSyntax       = reply.Syntax
@@ -57,3 +54,5 @@ func errHelloOption(option []byte) resp.Value {
 func errSubscriber(spec *spec.Row) resp.Value {
 	return resp.Err(fmt.Sprintf("ERR Can't execute '%s': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context", spec.FullName()))
 }
+
+var errMonitorReads = resp.Err("ERR Replica can't interact with the keyspace")

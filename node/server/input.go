@@ -57,7 +57,7 @@ func (src source) Read(p []byte) (int, error) {
 	if !waits {
 		s.Gauges.Args.Store(0)
 	}
-	if !waits && !s.feeds.any() {
+	if !waits && !s.feeds.Subscribes() {
 		s.Gauges.Idle.Store(time.Now().UnixMilli())
 	}
 	n, err := s.Net.Read(p)

@@ -41,26 +41,7 @@ func (s *session) welcome(v Visitor) {
 	s.Who.Dialect, s.Who.Name = resp.RESP3, client.VisitorName
 	s.Visitor = true
 	if v.User != "" {
-		s.trust(true)
+		s.Trust(true)
 	}
 	s.Become(cmp.Or(v.User, acl.Default))
-}
-
-// Refusals returns for each command why ACL rules keep a user from it, "" for not at all.
-func (s *Server) Refusals(user string, commands [][]string) []string {
-	u := s.users.get().Get(user)
-	if u == nil {
-		u = acl.Nobody(user)
-	}
-	why := make([]string, len(commands))
-	for i, words := range commands {
-		args := make([][]byte, len(words))
-		for j, word := range words {
-			args[j] = []byte(word)
-		}
-		if v := s.dryRun(u, args); v.Kind != resp.Simple {
-			why[i] = v.Str
-		}
-	}
-	return why
 }

@@ -5,7 +5,6 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/server/internal/config"
-	"github.com/trivetdb/trivet/resp"
 )
 
 // Configure applies the cluster's settings. The node calls it when an entry has changed
@@ -43,17 +42,4 @@ func (s *session) workLimit() int {
 		return n
 	}
 	return 0
-}
-
-// maxRequest bounds a request on the largest node, in bytes. It is Redis's client-query-buffer-limit.
-const maxRequest = 1 << 30
-
-// requestLimits returns the limits of an authenticated client's requests. They grow with the node's
-// memory for clients, since libraries add a whole backlog with one command.
-func (s *session) requestLimits() resp.Limits {
-	limits := resp.DefaultLimits
-	if total := int(min(s.srv.opts.ClientMemory/3*2, maxRequest)); total > limits.Total && !s.Classic {
-		limits.Args, limits.Total = total/(limits.Total/limits.Args), total
-	}
-	return limits
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/trivetdb/trivet/node/server/internal/feed"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -55,13 +56,13 @@ func TestMonitor(t *testing.T) {
 			t.Errorf("who monitors no longer sees %v", v)
 		}
 	}
-	if n := f.monitors.count.Load(); n != 0 {
+	if n := f.Monitors(); n != 0 {
 		t.Errorf("%d monitors", n)
 	}
 	m.ask("SET a 1", "+OK\r\n")
 	m.ask("MONITOR", "+OK\r\n")
 	m.Close()
-	eventually(t, "no monitor", func() bool { return f.monitors.count.Load() == 0 })
+	eventually(t, "no monitor", func() bool { return f.Monitors() == 0 })
 	w.Close()
 	c := dial(t, f.classic)
 	m = dial(t, f.redis)
@@ -71,9 +72,9 @@ func TestMonitor(t *testing.T) {
 	if got := m.seen(c); got != `[0 addr] "SET" "k" "v"` {
 		t.Errorf("of a classic client a monitor sees %s", got)
 	}
-	c.send("+ECHO " + strings.Repeat("x", maxShownLine) + "\r\n")
+	c.send("+ECHO " + strings.Repeat("x", feed.MaxShownLine) + "\r\n")
 	c.next()
-	if got := m.seen(c); len(got) > maxShownLine+100 || !strings.HasSuffix(got, `x" ...`) {
+	if got := m.seen(c); len(got) > feed.MaxShownLine+100 || !strings.HasSuffix(got, `x" ...`) {
 		t.Errorf("of a long command a monitor sees %d bytes", len(got))
 	}
 }
@@ -90,7 +91,7 @@ func TestSlowMonitor(t *testing.T) {
 		w.sendWords("EXISTS", text)
 		w.expect(":0\r\n")
 	}
-	eventually(t, "the monitor is given up", func() bool { return f.monitors.count.Load() == 0 })
+	eventually(t, "the monitor is given up", func() bool { return f.Monitors() == 0 })
 }
 
 func TestReplies(t *testing.T) {

@@ -29,18 +29,12 @@ func (s *Server) newOperatorService() *operator.Service {
 	}
 }
 
-// operatorCode returns the commands of package operator.
-func operatorCode() code {
-	all := code{}
-	for name, run := range operator.Commands() {
-		all[name] = func(s *session, args [][]byte) resp.Value {
-			if s.admin == nil {
-				s.admin = s.srv.admin.NewSession(s.Ctx, operatorConn{s})
-			}
-			return run(s.admin, args)
-		}
+// operatorSession returns what the commands of package operator remember of the client.
+func (s *session) operatorSession() *operator.Session {
+	if s.admin == nil {
+		s.admin = s.srv.admin.NewSession(s.Ctx, operatorConn{s})
 	}
-	return all
+	return s.admin
 }
 
 // An operatorConn implements operator.Conn.
@@ -49,9 +43,11 @@ type operatorConn struct{ s *session }
 func (c operatorConn) Fail(err error)       { c.s.call.fault = err }
 func (c operatorConn) Quit()                { c.s.End.Quit = true }
 func (c operatorConn) RemoteAddr() net.Addr { return c.s.Net.RemoteAddr() }
-func (c operatorConn) Settle() bool         { return c.s.settle() }
+func (c operatorConn) Settle() bool         { return c.s.grants.Settle() }
 func (c operatorConn) RepliesOff() bool     { return c.s.replies.omits(resp.Simple) }
-func (c operatorConn) CanDetach() bool      { return !c.s.Visitor && !c.s.feeds.any() && !c.s.feeds.monitor }
+func (c operatorConn) CanDetach() bool {
+	return !c.s.Visitor && !c.s.feeds.Subscribes() && !c.s.feeds.Monitor
+}
 
 func (c operatorConn) MarkLeaderAware() {
 	c.s.Set(func(who *client.Identity) { who.LeaderAware = true })
@@ -62,7 +58,7 @@ func (c operatorConn) Read(command *fsm.Command, args [][]byte) (resp.Value, err
 }
 
 func (c operatorConn) Permit(name string) resp.Value {
-	return c.s.permit(c.s.srv.table.FindPath([]byte(name)), bytes.Split([]byte(name), []byte("|")))
+	return c.s.grants.Permit(c.s.srv.table.FindPath([]byte(name)), bytes.Split([]byte(name), []byte("|")))
 }
 
 func (c operatorConn) Send(v resp.Value) error {
@@ -81,7 +77,7 @@ func (c operatorConn) Detach(args [][]byte) (net.Conn, error) {
 // Sentinels do. Some clients listen to the name without the plus sign.
 func (s *Server) SwitchMaster(from, to Member) {
 	name, open := s.admin.Group()
-	if !open || !s.users.settled.Load() { // a node that has just started may not know its name
+	if !open || !s.Settled() { // a node that has just started may not know its name
 		return
 	}
 	fromHost, _ := backend.SplitAddr(from.Redis)

@@ -1,28 +1,15 @@
 package server
 
 import (
+	"errors"
+
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/node/server/internal/command"
 	"github.com/trivetdb/trivet/resp"
 )
 
-// outgoing returns a command as it goes into the log. That differs from what the client
-// sent for scripts, which run as the client's user, and for changes of users, which are
-// checked here. Users are those that the command will find.
-func (s *session) outgoing(r *command.Row, args [][]byte, users **acl.Users) (*fsm.Command, [][]byte, resp.Value) {
-	switch {
-	case r.ChangesUsers:
-		args, fail := s.srv.checkUsers(r, args, users)
-		return r.Command, args, fail
-	case s.grants.user != nil || s.Who.User != acl.Default:
-		c, args := fsm.As(s.Who.User, r.Command, args)
-		return c, args, resp.Nil
-	}
-	return r.Command, args, resp.Nil
-}
-
-// prepare is outgoing for a command outside of a transaction. The error ends the session.
+// prepare is access.Grants.Outgoing for a command outside of a transaction. The error ends the session.
 func (s *session) prepare(r *command.Row, args [][]byte) (c *fsm.Command, out [][]byte, fail resp.Value, err error) {
 	var users *acl.Users
 	if r.ChangesUsers {
@@ -30,7 +17,7 @@ func (s *session) prepare(r *command.Row, args [][]byte) (c *fsm.Command, out []
 			return nil, nil, fail, err
 		}
 	}
-	c, out, fail = s.outgoing(r, args, &users)
+	c, out, fail = s.grants.Outgoing(r, args, &users)
 	return c, out, fail, nil
 }
 
@@ -44,4 +31,27 @@ func (s *session) refuseOutgoing(r *command.Row, fail resp.Value) error {
 	}
 	s.observe(r, 0, fail)
 	return s.reply(fail)
+}
+
+// awaitUsers waits until this node has applied the change of users that the client is about
+// to be told of, so that no later check here uses the old ones. Reading anything does that,
+// since a read waits for what this node's clients were told of.
+func (s *session) awaitUsers() {
+	s.srv.opts.Backend.Read(s.Ctx, fsm.Request{Command: txRevision, Args: [][]byte{nil, nil}}, false)
+}
+
+// currentUsers returns the cluster's users after all that the client has sent so far. The
+// error ends the session.
+func (s *session) currentUsers() (*acl.Users, resp.Value, error) {
+	if err := s.submit(); err != nil {
+		return nil, resp.Nil, err
+	}
+	req := fsm.Request{Command: txRevision, Args: [][]byte{nil, nil}}
+	if _, err := s.srv.opts.Backend.Read(s.Ctx, req, true); err != nil {
+		if !errors.Is(err, ErrNoLeader) {
+			return nil, resp.Nil, err
+		}
+		return nil, s.srv.loading(), nil
+	}
+	return s.srv.KnownUsers(), resp.Nil, nil
 }

@@ -82,7 +82,7 @@ func TestSubscribedBeforeConfirmation(t *testing.T) {
 	if _, err := conn.Read(make([]byte, 1)); err != nil {
 		t.Fatal(err)
 	}
-	if n := f.hub.Subscribers(pubsub.Channel, name); n != 1 {
+	if n := f.Hub.Subscribers(pubsub.Channel, name); n != 1 {
 		t.Errorf("%d subscribers while the confirmation is being sent", n)
 	}
 }

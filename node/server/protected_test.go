@@ -4,6 +4,7 @@ import (
 	"net"
 	"testing"
 
+	"github.com/trivetdb/trivet/node/server/internal/access"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -36,7 +37,7 @@ func TestProtectedMode(t *testing.T) {
 		t.Helper()
 		for _, addr := range []string{redis, classic} {
 			w := dial(t, addr)
-			w.expect(string(errProtected.Append(nil, resp.RESP2)))
+			w.expect(string(access.ErrProtected.Append(nil, resp.RESP2)))
 			w.closed()
 		}
 	}
@@ -79,7 +80,7 @@ func TestProtectedModeUnsettled(t *testing.T) {
 	f.node.set(func() { f.node.behind = behind })
 	w := dial(t, f.afar(false))
 	eventually(t, "a client that waits", func() bool { return f.conns.Total() == 1 })
-	users, fault := f.users.get().Edit("default", []string{"resetpass", ">secret"}, vocabulary{f.table})
+	users, fault := f.KnownUsers().Edit("default", []string{"resetpass", ">secret"}, nil)
 	if fault != "" {
 		t.Fatal(fault)
 	}

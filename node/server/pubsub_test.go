@@ -107,14 +107,14 @@ func TestPubSubEnds(t *testing.T) {
 	gone, slow, pub := dial(t, f.redis), dial(t, f.redis), dial(t, f.redis)
 	gone.value("SUBSCRIBE c")
 	gone.Close()
-	eventually(t, "no subscription", func() bool { return f.hub.Subscribers(pubsub.Channel, "c") == 0 })
+	eventually(t, "no subscription", func() bool { return f.Hub.Subscribers(pubsub.Channel, "c") == 0 })
 	slow.value("SUBSCRIBE c")
 	text := strings.Repeat("x", 1<<20)
 	for range 2 * config.MaxMessages >> 20 {
 		pub.send("*3\r\n$7\r\nPUBLISH\r\n$1\r\nc\r\n$" + strconv.Itoa(len(text)) + "\r\n" + text + "\r\n")
 		pub.next()
 	}
-	eventually(t, "the slow subscriber's end", func() bool { return f.hub.Subscribers(pubsub.Channel, "c") == 0 })
+	eventually(t, "the slow subscriber's end", func() bool { return f.Hub.Subscribers(pubsub.Channel, "c") == 0 })
 }
 
 // checkUnsubscribeInMulti is also run on Redis.

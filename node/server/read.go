@@ -62,7 +62,7 @@ const (
 // read answers a command from the node's state. If the reply needs more memory than the client has, it is
 // dropped, and the read is repeated once it is the client's turn.
 func (s *session) read(r *command.Row, args [][]byte) (resp.Value, error) {
-	s.showMonitors(r, args)
+	s.feeds.ShowMonitors(r, args)
 	if !r.Heavy() {
 		if v, err := s.readUpTo(lightRead, r, args); err != nil || !tooLarge(v) {
 			return v, err
@@ -135,11 +135,11 @@ func (s *session) readUpTo(size readSize, r *command.Row, args [][]byte) (resp.V
 	case modestRead:
 		req.Light = s.reads.room
 	}
-	if s.grants.user != nil {
+	if s.grants.Limited() {
 		req.User = s.Who.User
 	}
-	if s.feeds.tracking.On {
-		s.trackRead(&req)
+	if s.feeds.Tracking.On {
+		s.feeds.TrackRead(&req)
 	}
 	var v resp.Value
 	var err error

@@ -112,14 +112,14 @@ func (m replyMode) omits(kind resp.Kind) bool {
 // streamed is never in the buffer, but an operator's own limit applies to all of it, as in Redis.
 func (s *session) exceedsOutputLimit(size int, streamed bool) bool {
 	most := s.srv.maxReplies.Load()
-	if !streamed && (s.feeds.any() || s.feeds.monitor) {
+	if !streamed && (s.feeds.Subscribes() || s.feeds.Monitor) {
 		most = s.srv.conns.MaxMessages.Load()
 	}
 	return most > 0 && !(streamed && most == config.MaxReplies) && int64(s.Out.Len()+size) > most
 }
 
-// say is reply for commands with several replies.
-func (s *session) say(v resp.Value) {
+// Say implements feed.Session.
+func (s *session) Say(v resp.Value) {
 	if err := s.reply(v); err != nil {
 		s.call.fault = err
 	}

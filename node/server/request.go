@@ -9,6 +9,7 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/internal/backend"
+	"github.com/trivetdb/trivet/node/server/internal/access"
 	"github.com/trivetdb/trivet/node/server/internal/budget"
 	"github.com/trivetdb/trivet/node/server/internal/classic"
 	"github.com/trivetdb/trivet/node/server/internal/command"
@@ -100,8 +101,8 @@ func (s *session) resolve(args [][]byte) (r *command.Row, fail resp.Value) {
 	switch {
 	case !r.ArityOK(len(args)):
 		return r, r.ErrArity()
-	case !s.Who.Authed && r.Flags&spec.NoAuth == 0 && !s.admit():
-		return r, errNoAuth
+	case !s.Who.Authed && r.Flags&spec.NoAuth == 0 && !s.grants.Admit():
+		return r, access.ErrNoAuth
 	case r.MembersOnly && s.srv.removed.Load():
 		s.End.Leaving.Store(true)
 		return r, errRemoved
@@ -112,15 +113,15 @@ func (s *session) resolve(args [][]byte) (r *command.Row, fail resp.Value) {
 	if s.Gauges.Last.Load() != r { // an atomic store costs far more than a load
 		s.Gauges.Last.Store(r)
 	}
-	if s.grants.user != nil || s.grants.of != s.srv.users.get() {
-		if fail := s.permit(r, args); fail.IsError() {
+	if s.grants.NeedsCheck() {
+		if fail := s.grants.Permit(r, args); fail.IsError() {
 			return r, fail
 		}
 	}
 	switch {
-	case s.listens() && r.Flags&spec.Subscriber == 0:
+	case s.feeds.SubscriberMode() && r.Flags&spec.Subscriber == 0:
 		return r, errSubscriber(r.Row)
-	case s.feeds.monitor && r.Flags&(spec.Read|spec.Write|spec.Logged) != 0:
+	case s.feeds.Monitor && r.Flags&(spec.Read|spec.Write|spec.Logged) != 0:
 		return r, errMonitorReads
 	case s.mayPop(r) && !fsm.FeatureTrackedPops.On(s.srv.opts.Backend.Level()):
 		return r, s.awaitTracking()
@@ -159,7 +160,7 @@ func (s *session) refuse(r *command.Row, fail resp.Value) error {
 		return err
 	}
 	r.Stats.Rejected.Add(1)
-	s.endCaching(r)
+	s.feeds.EndCaching(r)
 	return s.reply(fail)
 }
 
@@ -225,14 +226,14 @@ func (s *session) dispatch(r *command.Row, args [][]byte, typed []bool) error {
 
 // runLocal carries out a command that needs the session or the node.
 func (s *session) runLocal(r *command.Row, args [][]byte) (resp.Value, error) {
-	if s.feeds.fed() { // what earlier writes send it comes before the reply
+	if s.feeds.Fed() { // what earlier writes send it comes before the reply
 		s.awaitWrites(s.Who.Linearizable)
 	}
 	v := s.local(r, args)
 	if s.call.kept != nil {
 		args = s.call.kept
 	}
-	s.showMonitors(r, args)
+	s.feeds.ShowMonitors(r, args)
 	s.updateGauges()
 	err := s.call.fault
 	s.call.fault = nil
@@ -284,7 +285,7 @@ func (s *session) passed() error {
 		s.Usage.Set(budget.Writes, g.Size())
 	}
 	s.memory.Release()
-	s.endCaching(s.Gauges.Last.Load())
+	s.feeds.EndCaching(s.Gauges.Last.Load())
 	switch s.replies {
 	case skipNext:
 		s.replies = skipThis

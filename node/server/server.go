@@ -9,29 +9,27 @@ import (
 	"time"
 	"unsafe"
 
-	"github.com/trivetdb/trivet/node/server/internal/admission"
-	"github.com/trivetdb/trivet/node/server/internal/clientmem"
-
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/trivetdb/trivet/fsm"
-	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/node/internal/pressure"
 	"github.com/trivetdb/trivet/node/internal/spool"
 	"github.com/trivetdb/trivet/node/internal/stats"
 	"github.com/trivetdb/trivet/node/internal/tick"
 	"github.com/trivetdb/trivet/node/queues"
+	"github.com/trivetdb/trivet/node/server/internal/access"
+	"github.com/trivetdb/trivet/node/server/internal/admission"
 	"github.com/trivetdb/trivet/node/server/internal/client"
+	"github.com/trivetdb/trivet/node/server/internal/clientmem"
 	"github.com/trivetdb/trivet/node/server/internal/command"
 	"github.com/trivetdb/trivet/node/server/internal/config"
 	"github.com/trivetdb/trivet/node/server/internal/counters"
 	"github.com/trivetdb/trivet/node/server/internal/delivery"
+	"github.com/trivetdb/trivet/node/server/internal/feed"
 	"github.com/trivetdb/trivet/node/server/internal/info"
 	"github.com/trivetdb/trivet/node/server/internal/latency"
 	"github.com/trivetdb/trivet/node/server/internal/operator"
-	"github.com/trivetdb/trivet/node/server/internal/pubsub"
 	"github.com/trivetdb/trivet/node/server/internal/throttle"
-	"github.com/trivetdb/trivet/node/server/internal/tracking"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -39,7 +37,7 @@ import (
 // CONFIG SET overrides some of them.
 type Options struct {
 	Backend      Backend               // the node; required
-	Passwords    []string              // of the default user; none: it needs none; see userTable
+	Passwords    []string              // of the default user; none: it needs none; see access.Control
 	MaxClients   int                   // connections to all listeners together, at least 1; CONFIG SET maxclients
 	Redirect     bool                  // a follower answers MOVED to what it cannot serve, instead of forwarding it
 	Linearizable bool                  // new connections read linearizably, instead of locally
@@ -97,13 +95,15 @@ const (
 // A Server serves clients on any number of listeners. Its methods that the node calls while
 // it applies the log (Deliver, Changed, Configure, SetUsers and others) must not block.
 type Server struct {
+	*access.Control // users and permissions
+	*feed.Service   // subscribers, tracked keys and monitors
+
 	opts       Options
 	settings   atomic.Pointer[fsm.Settings] // of the cluster; never nil
 	config     *config.Parameters
 	maxReplies atomic.Int64 // client-output-buffer-limit normal: bytes; 0 is no limit
 	table      *command.Table
 	funcs      []localFunc // see bind
-	users      userTable
 	log        *slog.Logger
 	ctx        context.Context // ends when the remaining connections are cut off
 	cancel     context.CancelFunc
@@ -112,8 +112,6 @@ type Server struct {
 	conns       *client.Registry
 	reads       slots
 	longReads   slots // one, see session.read
-	hub         pubsub.Hub
-	tracked     tracking.Table
 	lua         luaRuns
 	throttle    throttle.Throttle
 	turns       turnLine
@@ -131,9 +129,8 @@ type Server struct {
 	info   *info.Reporter
 	flows  stats.Flows
 
-	latency  *latency.Monitor
-	aclLog   stats.ACLLog
-	monitors monitors
+	latency *latency.Monitor
+	aclLog  stats.ACLLog
 }
 
 // New returns a server. It serves nothing before Serve is called.
@@ -167,22 +164,25 @@ func New(opts Options) *Server {
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.conns = client.NewRegistry(client.Config{
 		Ctx: s.ctx, Node: opts.Name, FirstID: opts.FirstID, Linearizable: opts.Linearizable, WriteTimeout: opts.WriteTimeout, GuestTime: opts.GuestTime,
-		SessionBytes: int64(unsafe.Sizeof(session{})), Budget: s.usage.Budget, Counts: &s.counts, Log: s.log, Backend: opts.Backend, Untracked: s.warnUntracked,
-		HasUser: func(name string) bool { return s.users.get().Get(name) != nil },
+		SessionBytes: int64(unsafe.Sizeof(session{})), Memory: opts.ClientMemory, Budget: s.usage.Budget, Counts: &s.counts, Log: s.log, Backend: opts.Backend, Untracked: s.warnUntracked,
+		HasUser: func(name string) bool { return s.KnownUsers().Get(name) != nil },
 	})
 	s.pops = delivery.NewTracker(delivery.Config{Level: func() uint64 { return s.opts.Backend.Level() }, Log: s.log, Write: func(ctx context.Context, g *fsm.Group) ([]resp.Value, error) {
 		replies, _, err := opts.Backend.Write(ctx, 0, g)
 		return replies, err
 	}})
 	s.admission = s.newAdmission()
+	s.Service = feed.New(s.conns, opts.Views)
+	s.Control = access.New(access.Config{
+		Passwords: opts.Passwords, Table: s.table, Backend: opts.Backend, Clients: s.conns, Hub: &s.Hub, Log: &s.aclLog, Settings: &s.settings,
+		Protected: func() bool { return s.config.Value("protected-mode") == "yes" },
+	})
 	s.latency = latency.New(s.table, opts.OnSlow)
 	s.config = &config.Parameters{
 		Settings: &s.settings, Backend: opts.Backend, MaxClients: opts.MaxClients, ClientMemory: opts.ClientMemory, RedisAddr: opts.RedisAddr,
-		Unprotected: opts.Unprotected, WorkerUsers: opts.WorkerUsers, Users: s.users.get,
+		Unprotected: opts.Unprotected, WorkerUsers: opts.WorkerUsers, Users: s.KnownUsers,
 	}
 	s.admin = s.newOperatorService()
-	s.users.configured = hashes(opts.Passwords)
-	s.SetUsers(acl.NewUsers(), nil)
 	s.Configure(&fsm.Settings{})
 	s.counts.Started = time.Now()
 	for _, r := range s.table.All {

@@ -6,13 +6,13 @@ import (
 	"runtime/debug"
 	"time"
 
-	"github.com/trivetdb/trivet/node/server/internal/admission"
-	"github.com/trivetdb/trivet/node/server/internal/clientmem"
-
 	"github.com/trivetdb/trivet/fsm/acl"
+	"github.com/trivetdb/trivet/node/server/internal/access"
+	"github.com/trivetdb/trivet/node/server/internal/admission"
 	"github.com/trivetdb/trivet/node/server/internal/client"
+	"github.com/trivetdb/trivet/node/server/internal/clientmem"
+	"github.com/trivetdb/trivet/node/server/internal/feed"
 	"github.com/trivetdb/trivet/node/server/internal/operator"
-	"github.com/trivetdb/trivet/node/server/internal/pubsub"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -21,7 +21,7 @@ import (
 type session struct {
 	client.Conn
 	srv    *Server
-	grants grants // what its user may do
+	grants access.Grants // what its user may do
 
 	call      currentCall // the command at hand
 	memory    clientmem.Client
@@ -32,7 +32,7 @@ type session struct {
 	pipelined int64    // commands since the last read of the connection
 	popped    []uint64 // numbers of pops that the next reply answers
 	admission admission.Client
-	feeds     feeds             // what is pushed to the client
+	feeds     feed.Client       // what is pushed to the client
 	admin     *operator.Session // nil before its first command of that package
 }
 
@@ -52,6 +52,8 @@ func newSession(srv *Server, conn net.Conn, classic bool) *session {
 	srv.usage.Open(&s.memory, &s.Conn, &s.admission, &s.tx.Transaction, s.submit)
 	s.Classic, s.Simple = classic, classic && srv.opts.SimpleDB
 	s.admission = srv.admission.NewClient(s.Ctx, admitted{s}, hostOf(conn))
+	s.grants = access.NewGrants(srv.Control, &s.Conn)
+	s.feeds = feed.NewClient(srv.Service, &s.Conn, s)
 	s.Become(acl.Default)
 	switch {
 	case s.Simple:
@@ -61,7 +63,7 @@ func newSession(srv *Server, conn net.Conn, classic bool) *session {
 	case classic:
 		s.Who.Dialect = resp.Classic
 	}
-	s.trust(false)
+	s.Trust(false)
 	if v, inside := conn.(visit); inside {
 		s.welcome(v.Visitor)
 	}
@@ -75,14 +77,14 @@ func (s *session) Run() {
 	if s.Handshake() != nil {
 		return
 	}
-	if fail := s.protection(); fail.IsError() {
+	if fail := s.grants.Protection(); fail.IsError() {
 		s.srv.counts.Rejected.Add(1)
 		s.Out.Push(fail, s.Who.Dialect)
 		s.End.Linger = true
 		s.SendRest()
 		return
 	}
-	s.admit() // not earlier: from now on changes of users reach the session
+	s.grants.Admit() // not earlier: from now on changes of users reach the session
 	defer func() {
 		if p := recover(); p != nil {
 			s.srv.log.Error("a command panicked, so its client is disconnected: please report this bug", "panic", p, "stack", string(debug.Stack()))
@@ -128,9 +130,7 @@ func (s *session) release() {
 		s.admin.Close()
 	}
 	s.admission.Close()
-	s.leaveMonitors()
-	s.srv.tracked.Stop(&s.feeds.tracking)
-	s.leaveChannels()
+	s.feeds.Leave()
 	s.leaveReads()
 	if s.Out.Keeps() { // a large pop, which takes from what the state protects until it is back
 		defer s.srv.pops.AfterReturns(func() { s.Usage.End() })
@@ -146,22 +146,12 @@ func (s *session) release() {
 // updateGauges is called after all that may change them: local commands, and queueing. Others
 // read the gauges instead of the session's own fields, which have no lock.
 func (s *session) updateGauges() {
-	g, names, t := &s.Gauges, &s.feeds.subs.names, &s.feeds.tracking
-	g.Sub.Store(int64(len(names[pubsub.Channel])))
-	g.PSub.Store(int64(len(names[pubsub.Pattern])))
-	g.SSub.Store(int64(len(names[pubsub.ShardChannel])))
+	g := &s.Gauges
+	s.feeds.UpdateGauges()
 	g.InTx.Store(s.tx.open)
 	if len(s.tx.watched) != len(g.WatchedKeys()) { // a command adds keys or drops all
 		keys := s.tx.watched
 		g.Watched.Store(&keys)
 	}
-	g.Monitor.Store(s.feeds.monitor)
-	g.Tracks.Store(t.On)
-	g.Broadcasts.Store(t.Broadcast)
-	redirect := int64(-1)
-	if t.On {
-		redirect = t.Redirect
-	}
-	g.Redirect.Store(redirect)
-	s.memory.CountKept(s.feeds.subs.bytes)
+	s.memory.CountKept(s.feeds.Bytes())
 }

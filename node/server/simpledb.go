@@ -100,7 +100,7 @@ var simpleMake = fsm.Lookup(spec.SimpleName("MAKE"))
 // makeMissed creates the keys that a read has missed, with an empty value, as simpledb does.
 // It does not for a user with limited rights, who perhaps may only read.
 func (s *session) makeMissed(r *command.Row, args [][]byte) error {
-	if s.reads.lookups.Misses == 0 || s.grants.user != nil {
+	if s.reads.lookups.Misses == 0 || s.grants.Limited() {
 		return nil
 	}
 	words := [][]byte{nil, []byte(strings.TrimPrefix(r.Name, spec.SimpleName("")))}
@@ -144,7 +144,7 @@ func simpleQuit(s *session, _ [][]byte) resp.Value {
 // simpleShutdown stops the node if the user may run SHUTDOWN. In any case it closes the
 // connection.
 func simpleShutdown(s *session, args [][]byte) resp.Value {
-	if stop := s.srv.table.FindPath([]byte("SHUTDOWN")); s.Who.Authed && !s.permit(stop, args).IsError() {
+	if stop := s.srv.table.FindPath([]byte("SHUTDOWN")); s.Who.Authed && !s.grants.Permit(stop, args).IsError() {
 		s.local(stop, args)
 	}
 	return simpleQuit(s, args)

@@ -49,7 +49,7 @@ func (p *submission) run() error {
 	s := p.s
 	for p.done() < p.whole.Len() {
 		waits := p.turn.postponed || p.ticket.Holding() || p.bytes >= s.srv.usage.Small()
-		if waits && len(p.replies) > 0 && !s.feeds.tracking.On {
+		if waits && len(p.replies) > 0 && !s.feeds.Tracking.On {
 			break
 		}
 		switch err := p.step(); {

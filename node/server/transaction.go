@@ -11,6 +11,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/queues/workarounds"
+	"github.com/trivetdb/trivet/node/server/internal/access"
 	"github.com/trivetdb/trivet/node/server/internal/client"
 	"github.com/trivetdb/trivet/node/server/internal/clientmem"
 	"github.com/trivetdb/trivet/node/server/internal/command"
@@ -195,7 +196,7 @@ func execTransaction(s *session) resp.Value {
 		tx.shareArgs(&group, at)
 	}
 	defer func() { s.lose(tx.pops) }()
-	defer s.srv.tracked.EndExpecting(&s.feeds.tracking) // if the group is not proposed
+	defer s.srv.Tracked.EndExpecting(&s.feeds.Tracking) // if the group is not proposed
 	switch {
 	case fail.IsError():
 		return fail
@@ -212,7 +213,7 @@ func execTransaction(s *session) resp.Value {
 	defer s.End.Changing.Store(false)
 	s.HoldPushes() // until EXEC is answered; see finish
 	got, index, err := tx.propose(s, db, &group)
-	s.awaitInvalidations(err)
+	s.feeds.AwaitInvalidations(err)
 	if fail, ok := tx.outcome(s, got, index, err, admits); !ok {
 		s.Set(func(who *client.Identity) { who.DB = db }) // a queued SELECT has no effect
 		return fail
@@ -303,7 +304,7 @@ func (tx *transaction) answer(s *session, got []resp.Value, at []int, replies []
 		replies[i] = v
 		s.writes.pushed.note(q.Row, q.Args)
 		if q.Row.Flags&spec.PubSub != 0 {
-			replies[i] = resp.Int(s.srv.receivers(q.Row, q.Args))
+			replies[i] = resp.Int(s.srv.Receivers(q.Row, q.Args))
 		}
 		s.observe(q.Row, took, v)
 	}
@@ -342,7 +343,7 @@ func (tx *transaction) build(s *session, group *fsm.Group, db int, replies []res
 	at = make([]int, len(tx.Queue))
 	for i, q := range tx.Queue {
 		at[i] = -1
-		why, fail := s.judge(q.Row, q.Args)
+		why, fail := s.grants.Judge(q.Row, q.Args)
 		switch {
 		case fail.IsError():
 			return nil, fail
@@ -350,10 +351,10 @@ func (tx *transaction) build(s *session, group *fsm.Group, db int, replies []res
 			replies[i] = fsm.SortDenied(q.Args)
 			continue
 		case why != acl.Allowed:
-			replies[i] = errDeniedNow(why)
+			replies[i] = access.ErrDeniedNow(why)
 			continue
 		}
-		s.showMonitors(q.Row, q.Args)
+		s.feeds.ShowMonitors(q.Row, q.Args)
 		if q.Row.EndsSubscription() {
 			at[i] = afterGroup
 			continue
@@ -369,14 +370,14 @@ func (tx *transaction) build(s *session, group *fsm.Group, db int, replies []res
 		c, args, typed := q.Row.Command, q.Args, q.Typed
 		if q.Row.Special {
 			if users == nil && q.Row.ChangesUsers {
-				users = s.srv.users.get()
+				users = s.srv.KnownUsers()
 			}
-			if c, args, replies[i] = s.outgoing(q.Row, args, &users); replies[i].IsError() {
+			if c, args, replies[i] = s.grants.Outgoing(q.Row, args, &users); replies[i].IsError() {
 				continue
 			}
 			typed = nil
 		}
-		s.trackLogged(q.Row, q.Args)
+		s.feeds.TrackLogged(q.Row, q.Args)
 		at[i] = group.Len()
 		number := s.popNumber(q.Row, q.Args)
 		if number != 0 {

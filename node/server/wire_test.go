@@ -53,7 +53,7 @@ func startOn(t testing.TB, memory transport.Network, opts Options) *fixture {
 	opts.MaxClients = cmp.Or(opts.MaxClients, 10_000)
 	f.Server = New(opts)
 	f.node.deliver, f.node.configure, f.node.called = f.Deliver, f.Configure, f.Called
-	f.node.users, f.node.refused, f.node.tracked = f.SetUsers, f.Refused, &f.tracked
+	f.node.users, f.node.refused, f.node.tracked = f.SetUsers, f.Refused, &f.Tracked
 	serve := func(classic bool) string {
 		l := f.listen()
 		served := make(chan error, 1)
@@ -286,7 +286,7 @@ func TestAuth(t *testing.T) {
 	c.ask("+GET a", "$-1\r\n")
 
 	open := dial(t, start(t, Options{}).redis)
-	open.ask("AUTH x", "-"+errNoPassword.Str+"\r\n")
+	open.ask("AUTH x", "-ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?\r\n")
 	open.ask("AUTH default x", "+OK\r\n")
 	open.ask("AUTH x y", wrong)
 }

@@ -38,7 +38,7 @@ type writes struct {
 	group    *fsm.Group     // nil for none
 	rows     []*command.Row // of the commands in group
 	name     []byte         // of the first command, as the client sent it
-	wrapped  []uint8        // for each row, the arguments that precede its own; see outgoing and fsm.PopArgs
+	wrapped  []uint8        // for each row, the arguments that precede its own; see access.Grants.Outgoing and fsm.PopArgs
 	fetching []int          // the places in rows of the commands whose replies may be large
 	taking   []int          // and of those that may take jobs
 	began    time.Time
@@ -68,8 +68,8 @@ func (s *session) write(r *command.Row, args [][]byte, typed []bool) error {
 	if r.TakesJob {
 		s.Gauges.Sources.Note(r, args)
 	}
-	s.showMonitors(r, args)
-	s.trackLogged(r, args)
+	s.feeds.ShowMonitors(r, args)
+	s.feeds.TrackLogged(r, args)
 	if r.Special && workarounds.IsPoll(r.Command, args) {
 		args = workarounds.LimitPoll(args, s.peek, s.srv.admission)
 	}
@@ -114,7 +114,7 @@ func (s *session) write(r *command.Row, args [][]byte, typed []bool) error {
 		if w.receivers == nil {
 			w.receivers = map[int]int64{}
 		}
-		w.receivers[len(w.rows)] = s.srv.receivers(r, args)
+		w.receivers[len(w.rows)] = s.srv.Receivers(r, args)
 	}
 	if r.RunsLua() {
 		w.lua, w.actions = true, appendJobAction(w.actions, len(w.rows), args[len(args)-sent:])
@@ -162,7 +162,7 @@ func (s *session) submit() error {
 	w.sent = submission{s: s, db: s.Who.DB, whole: group, rest: group, lua: w.lua}
 	w.sent.turn = replyTurn{
 		pops: len(w.pops) > 0, onlyTakes: len(w.fetching) > 0 && !slices.ContainsFunc(w.rows, (*command.Row).OutlastsClient),
-		firm: s.feeds.tracking.On && len(w.rows) > 1, // see submission.run
+		firm: s.feeds.Tracking.On && len(w.rows) > 1, // see submission.run
 	}
 	for w.sent.answered < len(w.rows) {
 		if err := s.submitSome(&w.sent); err != nil {
@@ -184,7 +184,7 @@ func (s *session) submitSome(p *submission) error {
 	if p.turn.parked {
 		s.srv.parked.release(held)
 	}
-	s.awaitInvalidations(err)
+	s.feeds.AwaitInvalidations(err)
 	from, to, replies := p.answered, p.done(), p.replies
 	switch {
 	case errors.Is(err, ErrNoLeader):

@@ -159,3 +159,26 @@ func (c *Conn) Stalled() time.Duration {
 	}
 	return 0
 }
+
+// Trust says whether the client is authenticated. Others may only send small requests.
+func (c *Conn) Trust(authed bool) {
+	c.Set(func(who *Identity) { who.Authed = authed })
+	limits := resp.GuestLimits
+	if authed {
+		limits = c.requestLimits()
+	}
+	c.Reader.SetLimits(limits)
+}
+
+// maxRequest bounds a request on the largest node, in bytes. It is Redis's client-query-buffer-limit.
+const maxRequest = 1 << 30
+
+// requestLimits returns the limits of an authenticated client's requests. They grow with the node's
+// memory for clients, since libraries add a whole backlog with one command.
+func (c *Conn) requestLimits() resp.Limits {
+	limits := resp.DefaultLimits
+	if total := int(min(c.all.Memory/3*2, maxRequest)); total > limits.Total && !c.Classic {
+		limits.Args, limits.Total = total/(limits.Total/limits.Args), total
+	}
+	return limits
+}

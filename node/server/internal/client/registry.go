@@ -35,6 +35,7 @@ type Config struct {
 	WriteTimeout time.Duration
 	GuestTime    time.Duration
 	SessionBytes int64 // the size of a session, with its Conn
+	Memory       int64 // for all clients, by the node's flag
 	Budget       *budget.Budget
 	Counts       *counters.Totals
 	Log          *slog.Logger

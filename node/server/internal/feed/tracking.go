@@ -1,4 +1,4 @@
-package server
+package feed
 
 import (
 	"context"
@@ -10,117 +10,108 @@ import (
 	"github.com/trivetdb/trivet/node/internal/pressure"
 	"github.com/trivetdb/trivet/node/server/internal/client"
 	"github.com/trivetdb/trivet/node/server/internal/command"
+	"github.com/trivetdb/trivet/node/server/internal/reply"
 	"github.com/trivetdb/trivet/node/server/internal/tracking"
 	"github.com/trivetdb/trivet/resp"
 )
-
-// CLIENT TRACKING tells clients when keys change that they have cached. Package tracking
-// knows who is told of what.
-var trackingCode = code{
-	"CLIENT|CACHING":      clientCaching,
-	"CLIENT|GETREDIR":     clientGetRedir,
-	"CLIENT|REPLY":        clientReply,
-	"CLIENT|TRACKING":     beginsFeed(clientTracking),
-	"CLIENT|TRACKINGINFO": clientTrackingInfo,
-}
 
 // invalidations is the channel by which clients that speak RESP2 get them.
 const invalidations = "__redis__:invalidate"
 
 // Tracks reports whether some client wants to know which keys change.
-func (s *Server) Tracks() bool { return s.tracked.Active() > 0 }
+func (f *Service) Tracks() bool { return f.Tracked.Active() > 0 }
 
 // TrackedReads returns the argument of fsm.State.TrackReads for the next entry.
-func (s *Server) TrackedReads() func(fingerprint uint64) bool { return s.tracked.Expected() }
+func (f *Service) TrackedReads() func(fingerprint uint64) bool { return f.Tracked.Expected() }
 
 // Changed tells clients of keys that were changed or deleted. The node calls it before
 // anybody can read the new values.
-func (s *Server) Changed(touched []fsm.Signal) {
-	s.shrinkTracked()
-	s.tracked.Changed(touched)
+func (f *Service) Changed(touched []fsm.Signal) {
+	f.shrinkTracked()
+	f.Tracked.Changed(touched)
 }
 
 // CheckTracking has clients drop all their copies if this node cannot catch up with the cluster, since it then
 // misses changes. Call it regularly.
-func (s *Server) CheckTracking(ctx context.Context) {
-	if !s.Tracks() {
+func (f *Service) CheckTracking(ctx context.Context) {
+	if !f.Tracks() {
 		return
 	}
-	if _, err := s.opts.Backend.CatchUp(ctx, true); err != nil {
-		s.tracked.InvalidateAll()
+	if _, err := f.clients.Backend.CatchUp(ctx, true); err != nil {
+		f.Tracked.InvalidateAll()
 	}
 }
 
 // shrinkTracked treats the tracking table as the cache that it is. Call it before the table may grow.
-func (s *Server) shrinkTracked() {
-	if s.opts.Views.Gauge.Level() >= pressure.Short {
-		s.tracked.Shrink()
+func (f *Service) shrinkTracked() {
+	if f.views.Gauge.Level() >= pressure.Short {
+		f.Tracked.Shrink()
 	}
 }
 
 // invalidate tells the client, or the one it redirects to, of changed keys; resp.Nil means
 // all. The table of tracked keys calls it under its lock.
-func (s *session) invalidate(keys resp.Value) {
-	to, message := &s.Conn, []resp.Value{resp.Str("invalidate"), keys}
-	if id := s.feeds.tracking.Redirect; id != 0 {
-		if to = s.srv.listener(id); to == nil {
-			s.Gauges.BrokenRedirect.Store(true)
-			to, message = &s.Conn, []resp.Value{resp.Str("tracking-redir-broken"), resp.Int(id)}
+func (c *Client) invalidate(keys resp.Value) {
+	to, message := c.conn, []resp.Value{resp.Str("invalidate"), keys}
+	if id := c.Tracking.Redirect; id != 0 {
+		if to = c.all.listener(id); to == nil {
+			c.conn.Gauges.BrokenRedirect.Store(true)
+			to, message = c.conn, []resp.Value{resp.Str("tracking-redir-broken"), resp.Int(id)}
 		}
 	}
 	switch {
 	case to.Identity().Dialect == resp.RESP3:
 		to.Push(resp.Value{Kind: resp.Push, Elems: message})
-	case to.ID == s.feeds.tracking.Redirect && to.Gauges.Subscribes():
+	case to.ID == c.Tracking.Redirect && to.Gauges.Subscribes():
 		to.Push(resp.Value{Kind: resp.Push, Elems: []resp.Value{resp.Str("message"), resp.Str(invalidations), keys}})
 	}
 }
 
 // listener returns the session with an ID, or nil if its client reads no more messages.
-func (s *Server) listener(id int64) *client.Conn {
-	if to := s.conns.Find(id); to != nil && to.Listens() {
+func (f *Service) listener(id int64) *client.Conn {
+	if to := f.clients.Find(id); to != nil && to.Listens() {
 		return to
 	}
 	return nil
 }
 
-// trackRead has the keys of a read on this node tracked.
-func (s *session) trackRead(req *fsm.Request) {
-	req.Seen = s.HoldPushes // the client hears of a change after the reply that it makes stale
-	if s.feeds.tracking.Wants() {
+// TrackRead has the keys of a read on this node tracked.
+func (c *Client) TrackRead(req *fsm.Request) {
+	req.Seen = c.conn.HoldPushes // the client hears of a change after the reply that it makes stale
+	if c.Tracking.Wants() {
 		req.OnRead = func(key []byte) {
-			s.HoldPushes() // a full table invalidates at once
-			s.srv.shrinkTracked()
-			s.srv.tracked.Read(&s.feeds.tracking, []string{string(key)})
+			c.conn.HoldPushes() // a full table invalidates at once
+			c.all.shrinkTracked()
+			c.all.Tracked.Read(&c.Tracking, []string{string(key)})
 		}
 	}
 }
 
-// trackLogged has the keys tracked that a command is about to read in the log: a script, or a
-// read in a transaction. The caller must follow up with awaitInvalidations.
-func (s *session) trackLogged(r *command.Row, args [][]byte) {
-	if s.feeds.tracking.Wants() && (r.RunsLua() || r.Flags&spec.Read != 0) {
-		s.srv.tracked.Expect(&s.feeds.tracking, fsm.Fingerprint(args))
+// TrackLogged has the keys tracked that a command is about to read in the log: a script, or a
+// read in a transaction. The caller must follow up with AwaitInvalidations.
+func (c *Client) TrackLogged(r *command.Row, args [][]byte) {
+	if c.Tracking.Wants() && (r.RunsLua() || r.Flags&spec.Read != 0) {
+		c.all.Tracked.Expect(&c.Tracking, fsm.Fingerprint(args))
 	}
 }
 
-// awaitInvalidations waits until this node has applied what a tracking client has written, which a
+// AwaitInvalidations waits until this node has applied what a tracking client has written, which a
 // follower may do after it has the replies. The keys that were read are tracked by then, and the
 // invalidations of the client's own writes leave together with the replies. Err is that of the write.
-func (s *session) awaitInvalidations(err error) {
-	if !s.feeds.tracking.On {
+func (c *Client) AwaitInvalidations(err error) {
+	if !c.Tracking.On {
 		return
 	}
 	if err == nil {
-		if _, err := s.srv.opts.Backend.CatchUp(s.Ctx, false); err != nil {
-			s.invalidate(resp.Nil)
+		if _, err := c.all.clients.Backend.CatchUp(c.conn.Ctx, false); err != nil {
+			c.invalidate(resp.Nil)
 		}
 	}
-	s.srv.tracked.EndExpecting(&s.feeds.tracking)
+	c.all.Tracked.EndExpecting(&c.Tracking)
 }
 
-func clientCaching(s *session, args [][]byte) resp.Value {
-	t := &s.feeds.tracking
+func clientCaching(c *Client, args [][]byte) resp.Value {
+	t := &c.Tracking
 	switch {
 	case !t.On:
 		return errCaching
@@ -129,57 +120,57 @@ func clientCaching(s *session, args [][]byte) resp.Value {
 	case resp.Is(args[2], "NO") && !t.OptOut:
 		return errCachingNo
 	case !resp.Is(args[2], "YES") && !resp.Is(args[2], "NO"):
-		return errSyntax
+		return reply.Syntax
 	}
 	t.Caching = true
 	return resp.OK
 }
 
-// endCaching is called after each command, even a refused one: CLIENT CACHING holds for the next
+// EndCaching is called after each command, even a refused one: CLIENT CACHING holds for the next
 // command other than CLIENT, or for a whole transaction.
-func (s *session) endCaching(r *command.Row) {
-	t := &s.feeds.tracking
-	if t.Caching && !s.tx.open && (r == nil || !strings.HasPrefix(r.Name, "CLIENT|")) {
+func (c *Client) EndCaching(r *command.Row) {
+	t := &c.Tracking
+	if t.Caching && !c.conn.Gauges.InTx.Load() && (r == nil || !strings.HasPrefix(r.Name, "CLIENT|")) {
 		t.Caching = false
 	}
 }
 
-func clientGetRedir(s *session, _ [][]byte) resp.Value {
-	if !s.feeds.tracking.On {
+func clientGetRedir(c *Client, _ [][]byte) resp.Value {
+	if !c.Tracking.On {
 		return resp.Int(-1)
 	}
-	return resp.Int(s.feeds.tracking.Redirect)
+	return resp.Int(c.Tracking.Redirect)
 }
 
 // clientTracking turns tracking on or off for this connection. The table decides what it is
 // told; see package tracking.
-func clientTracking(s *session, args [][]byte) resp.Value {
-	o, fail := s.srv.parseTracking(args[3:])
+func clientTracking(c *Client, args [][]byte) resp.Value {
+	o, fail := c.all.parseTracking(args[3:])
 	switch {
 	case fail.IsError():
 		return fail
 	case resp.Is(args[2], "OFF"):
-		s.srv.tracked.Stop(&s.feeds.tracking)
+		c.all.Tracked.Stop(&c.Tracking)
 		return resp.OK
 	case !resp.Is(args[2], "ON"):
-		return errSyntax
+		return reply.Syntax
 	}
-	if fail := s.feeds.tracking.Check(&o); fail.IsError() {
+	if fail := c.Tracking.Check(&o); fail.IsError() {
 		return fail
 	}
-	s.StartPushes()
-	if to := s.srv.listener(o.Redirect); to != nil {
+	c.conn.StartPushes()
+	if to := c.all.listener(o.Redirect); to != nil {
 		to.StartPushes()
 	}
-	s.Gauges.BrokenRedirect.Store(false)
-	if !s.feeds.tracking.On { // from then on the table reads it
-		s.feeds.tracking.ID = s.ID
+	c.conn.Gauges.BrokenRedirect.Store(false)
+	if !c.Tracking.On { // from then on the table reads it
+		c.Tracking.ID = c.conn.ID
 	}
-	s.srv.tracked.Start(&s.feeds.tracking, o, s.invalidate)
+	c.all.Tracked.Start(&c.Tracking, o, c.invalidate)
 	return resp.OK
 }
 
-func (s *Server) parseTracking(args [][]byte) (o tracking.Options, fail resp.Value) {
+func (f *Service) parseTracking(args [][]byte) (o tracking.Options, fail resp.Value) {
 	for ; len(args) > 0; args = args[1:] {
 		switch more := len(args) > 1; {
 		case resp.Is(args[0], "REDIRECT") && more:
@@ -189,8 +180,8 @@ func (s *Server) parseTracking(args [][]byte) (o tracking.Options, fail resp.Val
 			case o.Redirect != 0:
 				return o, errOneRedirect
 			case !ok:
-				return o, errNotInteger
-			case s.listener(id) == nil:
+				return o, reply.NotInteger
+			case f.listener(id) == nil:
 				return o, errNoRedirect
 			}
 			o.Redirect = id
@@ -206,14 +197,14 @@ func (s *Server) parseTracking(args [][]byte) (o tracking.Options, fail resp.Val
 		case resp.Is(args[0], "NOLOOP"):
 			o.NoLoop = true
 		default:
-			return o, errSyntax
+			return o, reply.Syntax
 		}
 	}
 	return o, resp.Nil
 }
 
-func clientTrackingInfo(s *session, _ [][]byte) resp.Value {
-	t := &s.feeds.tracking
+func clientTrackingInfo(c *Client, _ [][]byte) resp.Value {
+	t := &c.Tracking
 	redirect, flags := int64(-1), resp.Value{Kind: resp.Set}
 	if t.On {
 		redirect = t.Redirect
@@ -224,7 +215,7 @@ func clientTrackingInfo(s *session, _ [][]byte) resp.Value {
 	}{
 		{!t.On, "off"}, {t.On, "on"}, {t.Broadcast, "bcast"}, {t.OptIn, "optin"}, {t.OptIn && t.Caching, "caching-yes"},
 		{t.OptOut, "optout"}, {t.OptOut && t.Caching, "caching-no"}, {t.NoLoop, "noloop"},
-		{t.On && s.Gauges.BrokenRedirect.Load(), "broken_redirect"},
+		{t.On && c.conn.Gauges.BrokenRedirect.Load(), "broken_redirect"},
 	} {
 		if f.set {
 			flags.Elems = append(flags.Elems, resp.Str(f.name))

@@ -1,4 +1,4 @@
-package server
+package feed
 
 import (
 	"fmt"
@@ -8,48 +8,49 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/server/internal/client"
 	"github.com/trivetdb/trivet/node/server/internal/command"
+	"github.com/trivetdb/trivet/node/server/internal/reply"
 	"github.com/trivetdb/trivet/resp"
 )
-
-var monitorCode = code{
-	"MONITOR": monitor,
-}
 
 // monitors are the clients that see what others do, by MONITOR. One that does not read is
 // disconnected, as a subscriber is.
 type monitors struct {
 	count atomic.Int64 // len(all), readable without the lock
 	mu    sync.RWMutex
-	all   map[*session]bool
+	all   map[*client.Conn]bool
 }
 
-func (m *monitors) add(s *session) {
+func (m *monitors) add(c *client.Conn) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.all == nil {
-		m.all = map[*session]bool{}
+		m.all = map[*client.Conn]bool{}
 	}
-	m.all[s] = true
+	m.all[c] = true
 	m.count.Store(int64(len(m.all)))
 }
 
-func (m *monitors) remove(s *session) {
+func (m *monitors) remove(c *client.Conn) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	delete(m.all, s)
+	delete(m.all, c)
 	m.count.Store(int64(len(m.all)))
 }
 
-// showMonitors shows monitors a command that is about to run or has just run, unless it is
+// Monitors returns how many clients have sent MONITOR.
+func (f *Service) Monitors() int64 { return f.monitors.count.Load() }
+
+// ShowMonitors shows monitors a command that is about to run or has just run, unless it is
 // an administrative one. Passwords in it are redacted. Without monitors it costs one atomic
 // load.
-func (s *session) showMonitors(r *command.Row, args [][]byte) {
-	m := &s.srv.monitors
-	if m.count.Load() == 0 || r.Flags&spec.Admin != 0 || r.Flags&spec.SkipMonitor != 0 && r.Group != "scripting" {
+func (c *Client) ShowMonitors(r *command.Row, args [][]byte) {
+	m := &c.all.monitors
+	if c.all.Monitors() == 0 || r.Flags&spec.Admin != 0 || r.Flags&spec.SkipMonitor != 0 && r.Group != "scripting" {
 		return
 	}
-	line := resp.Status(s.shownLine(r.Redacted(args)))
+	line := resp.Status(c.shownLine(r.Redacted(args)))
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	for to := range m.all {
@@ -57,15 +58,15 @@ func (s *session) showMonitors(r *command.Row, args [][]byte) {
 	}
 }
 
-// maxShownLine is how many bytes of a command monitors see; three dots stand for the rest.
-const maxShownLine = 4 << 20
+// MaxShownLine is how many bytes of a command monitors see; three dots stand for the rest.
+const MaxShownLine = 4 << 20
 
 // shownLine returns a command in the form of MONITOR.
-func (s *session) shownLine(args [][]byte) string {
+func (c *Client) shownLine(args [][]byte) string {
 	var b strings.Builder
 	now := time.Now().UnixMicro()
-	fmt.Fprintf(&b, "%d.%06d [%d %s]", now/1e6, now%1e6, s.Who.DB, s.Net.RemoteAddr())
-	left := maxShownLine
+	fmt.Fprintf(&b, "%d.%06d [%d %s]", now/1e6, now%1e6, c.conn.Who.DB, c.conn.Net.RemoteAddr())
+	left := MaxShownLine
 	for _, arg := range args {
 		b.WriteByte(' ')
 		quote(&b, arg[:min(len(arg), left)])
@@ -103,28 +104,18 @@ func quote(b *strings.Builder, text []byte) {
 }
 
 // monitor shows the commands of this node's clients only.
-func monitor(s *session, _ [][]byte) resp.Value {
-	if s.call.inExec {
+func monitor(c *Client, _ [][]byte) resp.Value {
+	if c.conn.Gauges.InTx.Load() {
 		return errMonitorInMulti
 	}
-	if !s.feeds.monitor {
-		s.StartPushes()
-		s.HoldPushes() // commands are shown after the OK
-		s.feeds.monitor = true
-		s.srv.monitors.add(s)
-		s.say(resp.OK)
+	if !c.Monitor {
+		c.conn.StartPushes()
+		c.conn.HoldPushes() // commands are shown after the OK
+		c.Monitor = true
+		c.all.monitors.add(c.conn)
+		c.session.Say(resp.OK)
 	}
-	return noReply
+	return reply.None
 }
 
 var errMonitorInMulti = resp.Err("ERR MONITOR isn't allowed for DENY BLOCKING client")
-
-// leaveMonitors ends MONITOR.
-func (s *session) leaveMonitors() {
-	if s.feeds.monitor {
-		s.feeds.monitor = false
-		s.srv.monitors.remove(s)
-	}
-}
-
-var errMonitorReads = resp.Err("ERR Replica can't interact with the keyspace")

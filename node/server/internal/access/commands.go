@@ -1,4 +1,4 @@
-package server
+package access
 
 import (
 	"crypto/rand"
@@ -14,35 +14,38 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-// aclCode has the functions of ACL that change no users. ACL SETUSER and DELUSER go through
+// Commands returns AUTH and the functions of ACL that change no users. ACL SETUSER and DELUSER go through
 // the log, and are in package fsm.
-var aclCode = code{
-	"ACL|CAT":     aclCat,
-	"ACL|DRYRUN":  aclDryRun,
-	"ACL|GENPASS": aclGenPass,
-	"ACL|GETUSER": upToDate(aclGetUser),
-	"ACL|LIST":    upToDate(aclList),
-	"ACL|LOAD":    aclFile,
-	"ACL|LOG":     afterWrites(aclLog),
-	"ACL|SAVE":    aclFile,
-	"ACL|USERS":   upToDate(aclUsers),
-	"ACL|WHOAMI":  aclWhoAmI,
+func Commands() map[string]func(g *Grants, args [][]byte) resp.Value {
+	return map[string]func(*Grants, [][]byte) resp.Value{
+		"ACL|CAT":     aclCat,
+		"ACL|DRYRUN":  aclDryRun,
+		"ACL|GENPASS": aclGenPass,
+		"ACL|GETUSER": aclGetUser,
+		"ACL|LIST":    aclList,
+		"ACL|LOAD":    aclFile,
+		"ACL|LOG":     aclLog,
+		"ACL|SAVE":    aclFile,
+		"ACL|USERS":   aclUsers,
+		"ACL|WHOAMI":  aclWhoAmI,
+		"AUTH":        auth,
+	}
 }
 
 var errACLFile = resp.Err("ERR This Redis instance is not configured to use an ACL file. You may want to specify users via the ACL SETUSER command and then issue a CONFIG REWRITE (assuming you have a Redis configuration file set) in order to store users in the Redis configuration.")
 
 // aclFile answers ACL LOAD and SAVE. The users are in the replicated state; a file of users
 // is read by the node itself.
-func aclFile(*session, [][]byte) resp.Value { return errACLFile }
+func aclFile(*Grants, [][]byte) resp.Value { return errACLFile }
 
-func aclWhoAmI(s *session, _ [][]byte) resp.Value { return resp.Str(s.Who.User) }
+func aclWhoAmI(g *Grants, _ [][]byte) resp.Value { return resp.Str(g.conn.Who.User) }
 
-func aclUsers(s *session, _ [][]byte) resp.Value {
-	return resp.Strs(s.srv.users.get().Names()...)
+func aclUsers(g *Grants, _ [][]byte) resp.Value {
+	return resp.Strs(g.all.KnownUsers().Names()...)
 }
 
-func aclList(s *session, _ [][]byte) resp.Value {
-	users := s.srv.users.get()
+func aclList(g *Grants, _ [][]byte) resp.Value {
+	users := g.all.KnownUsers()
 	lines := resp.List()
 	for _, name := range users.Names() {
 		lines.Elems = append(lines.Elems, resp.Str(users.Get(name).Line()))
@@ -50,8 +53,8 @@ func aclList(s *session, _ [][]byte) resp.Value {
 	return lines
 }
 
-func aclGetUser(s *session, args [][]byte) resp.Value {
-	u := s.srv.users.get().Get(string(args[2]))
+func aclGetUser(g *Grants, args [][]byte) resp.Value {
+	u := g.all.KnownUsers().Get(string(args[2]))
 	if u == nil {
 		return resp.Nil
 	}
@@ -77,7 +80,7 @@ func describeSelector(s *acl.Selector) []resp.Value {
 	}
 }
 
-func aclCat(s *session, args [][]byte) resp.Value {
+func aclCat(g *Grants, args [][]byte) resp.Value {
 	if len(args) > 3 {
 		return reply.SubcommandSyntax(args)
 	}
@@ -89,7 +92,7 @@ func aclCat(s *session, args [][]byte) resp.Value {
 		return errCategory(args[2])
 	}
 	list := resp.List()
-	for _, r := range s.srv.table.All {
+	for _, r := range g.all.cfg.Table.All {
 		if r.Permission() == r.Row && slices.Contains(r.ACL, "@"+category) {
 			list.Elems = append(list.Elems, resp.Str(r.Full))
 		}
@@ -100,7 +103,7 @@ func aclCat(s *session, args [][]byte) resp.Value {
 // maxGenPass bounds the bits of a generated password, as in Redis.
 const maxGenPass = 4096
 
-func aclGenPass(_ *session, args [][]byte) resp.Value {
+func aclGenPass(_ *Grants, args [][]byte) resp.Value {
 	bits := int64(256)
 	if len(args) > 3 {
 		return reply.SubcommandSyntax(args)
@@ -108,7 +111,7 @@ func aclGenPass(_ *session, args [][]byte) resp.Value {
 	if len(args) == 3 {
 		var ok bool
 		if bits, ok = num.Parse(args[2]); !ok {
-			return errNotInteger
+			return reply.NotInteger
 		}
 		if bits <= 0 || bits > maxGenPass {
 			return errGenPass
@@ -120,20 +123,20 @@ func aclGenPass(_ *session, args [][]byte) resp.Value {
 	return resp.Str(hex.EncodeToString(b)[:digits])
 }
 
-func aclDryRun(s *session, args [][]byte) resp.Value {
-	u := s.srv.users.get().Get(string(args[2]))
+func aclDryRun(g *Grants, args [][]byte) resp.Value {
+	u := g.all.KnownUsers().Get(string(args[2]))
 	if u == nil {
 		return errUserNotFound(args[2])
 	}
-	return s.srv.dryRun(u, args[3:])
+	return g.all.dryRun(u, args[3:])
 }
 
 // dryRun answers OK if a user may run a command, else why not.
-func (s *Server) dryRun(u *acl.User, args [][]byte) resp.Value {
+func (c *Control) dryRun(u *acl.User, args [][]byte) resp.Value {
 	if len(args) == 0 {
 		return errCommandNotFound(nil)
 	}
-	r := s.table.Of(args)
+	r := c.cfg.Table.Of(args)
 	switch {
 	case r == nil:
 		return errCommandNotFound(args[0])
@@ -150,23 +153,23 @@ func (s *Server) dryRun(u *acl.User, args [][]byte) resp.Value {
 	}
 }
 
-func aclLog(s *session, args [][]byte) resp.Value {
+func aclLog(g *Grants, args [][]byte) resp.Value {
 	most := int64(10)
 	switch {
 	case len(args) > 3:
 		return reply.SubcommandSyntax(args)
 	case len(args) == 3 && resp.Is(args[2], "RESET"):
-		s.srv.aclLog.Reset()
+		g.all.cfg.Log.Reset()
 		return resp.OK
 	case len(args) == 3:
 		var ok bool
 		if most, ok = num.Parse(args[2]); !ok {
-			return errNotInteger
+			return reply.NotInteger
 		}
 	}
 	list := resp.List()
 	now := time.Now()
-	for _, d := range s.srv.aclLog.Newest(most) {
+	for _, d := range g.all.cfg.Log.Newest(most) {
 		list.Elems = append(list.Elems, resp.Dict(
 			resp.Str("count"), resp.Int(d.Count),
 			resp.Str("reason"), resp.Str(d.Reason.String()),
@@ -195,4 +198,23 @@ func errUserNotFound(name []byte) resp.Value {
 
 func errCommandNotFound(name []byte) resp.Value {
 	return resp.Err(fmt.Sprintf("ERR Command '%s' not found", reply.Shown(name, reply.MaxShown)))
+}
+
+// Refusals returns for each command why ACL rules keep a user from it, "" for not at all.
+func (c *Control) Refusals(user string, commands [][]string) []string {
+	u := c.KnownUsers().Get(user)
+	if u == nil {
+		u = acl.Nobody(user)
+	}
+	why := make([]string, len(commands))
+	for i, words := range commands {
+		args := make([][]byte, len(words))
+		for j, word := range words {
+			args[j] = []byte(word)
+		}
+		if v := c.dryRun(u, args); v.Kind != resp.Simple {
+			why[i] = v.Str
+		}
+	}
+	return why
 }

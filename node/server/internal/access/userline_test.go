@@ -1,4 +1,4 @@
-package server
+package access
 
 import (
 	"bytes"
@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/acl"
+	"github.com/trivetdb/trivet/node/server/internal/command"
 )
 
 func TestParseUsers(t *testing.T) {
@@ -83,7 +84,7 @@ func TestParseUsersWithoutName(t *testing.T) {
 }
 
 func TestUserChange(t *testing.T) {
-	f := start(t, Options{})
+	f := &Control{cfg: Config{Table: command.NewTable()}}
 	users := acl.NewUsers()
 	args, err := f.UserChange(users, UserLine{"joe", []string{"on", ">pw", "+get", "(+set ~x)"}})
 	want := "SETUSER joe reset on #" + acl.Hash([]byte("pw")) + " +get (+set ~x)"

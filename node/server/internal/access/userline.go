@@ -1,4 +1,4 @@
-package server
+package access
 
 import (
 	"errors"
@@ -108,9 +108,9 @@ func (u UserLine) hide(text string) string {
 
 // UserChange returns the arguments of an ACL SETUSER that makes a user what the line says,
 // or nil if the user is so already.
-func (s *Server) UserChange(users *acl.Users, u UserLine) (args [][]byte, err error) {
+func (c *Control) UserChange(users *acl.Users, u UserLine) (args [][]byte, err error) {
 	rules := u.fromScratch()
-	changed, fault := users.Edit(u.Name, rules, vocabulary{s.table})
+	changed, fault := users.Edit(u.Name, rules, vocabulary{c.cfg.Table})
 	if fault != "" {
 		return nil, fmt.Errorf("user %s: %s", u.Name, u.hide(fault))
 	}
