@@ -81,7 +81,7 @@ func (l *lifecycle) runRepair() {
 	}
 }
 
-// Stop implements server.Operator.
+// Stop implements backend.Operator.
 func (l *lifecycle) Stop() { task.Signal(l.asked) }
 
 // Asked delivers when a client wants the node to stop. The caller should Close it and end

@@ -8,6 +8,7 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/backup"
 	"github.com/trivetdb/trivet/node/internal/audit"
+	"github.com/trivetdb/trivet/node/internal/backend"
 	"github.com/trivetdb/trivet/node/internal/clock"
 	"github.com/trivetdb/trivet/node/internal/consensus"
 	"github.com/trivetdb/trivet/node/internal/health"
@@ -216,11 +217,11 @@ func (n *Node) start(l listeners) (err error) {
 	n.tasks.Go(n.auditor.Run)
 	n.tasks.Go(n.users.run)
 	n.tasks.Go(func(ctx context.Context) {
-		n.external.standby.apply(server.WithActor(ctx, server.Actor{Source: "standby-of"}))
+		n.external.standby.apply(backend.WithActor(ctx, backend.Actor{Source: "standby-of"}))
 	})
 	n.tasks.Go(func(ctx context.Context) {
 		n.group.WhileLeading(ctx, func(term context.Context) {
-			n.external.follower.Run(server.WithActor(term, server.Actor{Source: "standby-of"}))
+			n.external.follower.Run(backend.WithActor(term, backend.Actor{Source: "standby-of"}))
 		})
 	})
 	(&reloader{cfg: &n.cfg, tasks: n.tasks, metrics: n.metrics, front: n.front, gossip: n.gossip, users: n.users, monitor: n.passwords}).start()

@@ -15,6 +15,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/acl"
+	"github.com/trivetdb/trivet/node/internal/backend"
 	"github.com/trivetdb/trivet/node/internal/consensus/lead"
 	"github.com/trivetdb/trivet/node/internal/replica"
 	"github.com/trivetdb/trivet/node/internal/store"
@@ -290,7 +291,7 @@ func (u *userSync) apply(ctx context.Context, file *usersFile) error {
 	if err := u.dir.SetUserNames(slices.Compact(all)); err != nil {
 		return err
 	}
-	ctx = server.WithActor(ctx, server.Actor{Source: "users-file"})
+	ctx = backend.WithActor(ctx, backend.Actor{Source: "users-file"})
 	change := u.defaultChange(file)
 	if err := u.set(ctx, file.lines, file.missing(change.names)); err != nil {
 		return err

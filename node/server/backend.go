@@ -1,30 +1,22 @@
 package server
 
-import (
-	"github.com/trivetdb/trivet/fsm"
-	"github.com/trivetdb/trivet/node/internal/backend"
-)
+import "github.com/trivetdb/trivet/node/internal/backend"
 
 // The contract between a node and its server. Package node/internal/backend explains each type.
 type (
-	Backend         = backend.Backend
-	Data            = backend.Data
-	Place           = backend.Place
-	Cluster         = backend.Cluster
-	Operator        = backend.Operator
-	Feeder          = backend.Feeder
-	SyncRefusal     = backend.SyncRefusal
-	SyncRequest     = backend.SyncRequest
-	Actor           = backend.Actor
-	Member          = backend.Member
-	Usage           = backend.Usage
-	Status          = backend.Status
-	ClusterStatus   = backend.ClusterStatus
-	Problem         = backend.Problem
-	FullQueue       = backend.FullQueue
-	LinkStatus      = backend.LinkStatus
-	FeedStatus      = backend.FeedStatus
-	ExternalReplica = backend.ExternalReplica
+	Backend       = backend.Backend
+	Place         = backend.Place
+	Feeder        = backend.Feeder
+	SyncRefusal   = backend.SyncRefusal
+	SyncRequest   = backend.SyncRequest
+	Member        = backend.Member
+	Usage         = backend.Usage
+	Status        = backend.Status
+	ClusterStatus = backend.ClusterStatus
+	Problem       = backend.Problem
+	FullQueue     = backend.FullQueue
+	LinkStatus    = backend.LinkStatus
+	FeedStatus    = backend.FeedStatus
 )
 
 // What a Problem is about.
@@ -40,6 +32,3 @@ var (
 	ErrFull     = backend.ErrFull     // an ErrNoLeader: the leader's log has no room
 	ErrUnknown  = backend.ErrUnknown  // the write may or may not have been applied
 )
-
-// DescribeLosses says what an RDB file lacks, and returns "" for nothing.
-func DescribeLosses(l fsm.Losses) string { return backend.DescribeLosses(l) }

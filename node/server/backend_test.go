@@ -1,23 +1,22 @@
 package server
 
 import (
-	"io"
-	"os"
-
 	"bytes"
 	"context"
 	"errors"
+	"io"
+	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/trivetdb/trivet/node/backup"
-
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/backup"
+	"github.com/trivetdb/trivet/node/internal/backend"
 	"github.com/trivetdb/trivet/node/server/internal/clientmem"
 	"github.com/trivetdb/trivet/node/server/internal/tracking"
 	"github.com/trivetdb/trivet/resp"
@@ -113,7 +112,7 @@ func (a *alone) Write(ctx context.Context, db int, g *fsm.Group) ([]resp.Value, 
 	a.state.Count(fsm.Origin{ID: 1, Life: 1})
 	a.state.Track(a.tracked.Active() > 0)
 	a.state.TrackReads(a.tracked.Expected())
-	a.state.TrackWriters(func(uint64, int) int64 { return ActorOf(ctx).Client })
+	a.state.TrackWriters(func(uint64, int) int64 { return backend.ActorOf(ctx).Client })
 	ofClient := !bytes.Contains(g.Append(nil, db), []byte(fsm.Lookup("SETTINGS|WORKERS").Name))
 	if ofClient {
 		a.groups = append(a.groups, g.Len())

@@ -52,8 +52,9 @@ func (s *Server) bind() []localFunc {
 	all := code{}
 	conn := func(s *session) *client.Conn { return &s.Conn }
 	for _, family := range []code{
-		connectionCode, infoCode, configCode, queueCode, transactionCode, scriptCode, waitCode, debugCode, lolwutCode, simpleCode,
+		connectionCode, infoCode, configCode, queueCode, transactionCode, scriptCode, waitCode, debugCode, simpleCode,
 		ofNode(s.table.Commands()),
+		ofNode(s.info.Commands()),
 		ofNode(s.latency.Commands()),
 		ofPart(client.Commands(), conn),
 		ofPart(feed.Queries(s.Service), conn),
@@ -65,7 +66,7 @@ func (s *Server) bind() []localFunc {
 		maps.Copy(all, family)
 	}
 	all.wrap(upToDate, "ACL|GETUSER", "ACL|LIST", "ACL|USERS")
-	all.wrap(afterWrites, "ACL|LOG")
+	all.wrap(afterWrites, "ACL|LOG", "MEMORY|STATS")
 	all.wrap(beginsFeed, "CLIENT|TRACKING")
 	all.wrap(subscribing, "SUBSCRIBE", "PSUBSCRIBE", "SSUBSCRIBE")
 	funcs := make([]localFunc, len(s.table.All))

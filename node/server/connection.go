@@ -2,9 +2,11 @@ package server
 
 import (
 	"bytes"
+	"fmt"
 
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/node/server/internal/client"
+	"github.com/trivetdb/trivet/node/server/internal/reply"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -19,16 +21,14 @@ var connectionCode = code{
 // ping answers subscribers of RESP2 with an array, as they take all that comes for messages.
 func ping(s *session, args [][]byte) resp.Value {
 	switch {
-	case s.feeds.SubscriberMode() && len(args) < 3: // RESP2 subscribers get a reply in the form of a message
+	case len(args) > 2:
+		return resp.Err("ERR wrong number of arguments for 'ping' command")
+	case s.feeds.SubscriberMode():
 		return resp.Strs("pong", string(bytes.Join(args[1:], nil)))
-	}
-	switch len(args) {
-	case 1:
+	case len(args) == 1:
 		return resp.Status("PONG")
-	case 2:
-		return resp.Str(string(args[1]))
 	}
-	return resp.Err("ERR wrong number of arguments for 'ping' command")
+	return resp.Str(string(args[1]))
 }
 
 // reset makes the connection like a new one. It has to authenticate again, unless the default
@@ -69,7 +69,7 @@ func parseHello(args [][]byte) (o helloOptions, fail resp.Value) {
 			o.name = args[i+1]
 			i++
 		default:
-			return o, errHelloOption(args[i])
+			return o, resp.Err(fmt.Sprintf("ERR Syntax error in HELLO option '%s'", reply.Shown(args[i], reply.MaxShown)))
 		}
 	}
 	return o, resp.Nil

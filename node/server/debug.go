@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
@@ -25,7 +26,7 @@ func debugging(s *session, args [][]byte) resp.Value {
 	case resp.Is(args[1], "OBJECT") && len(args) == 3:
 		return debugObject(s, args)
 	case resp.Is(args[1], "ERROR") && len(args) == 3:
-		return resp.Err(oneLine(string(args[2])))
+		return resp.Err(strings.NewReplacer("\r", " ", "\n", " ").Replace(string(args[2])))
 	case resp.Is(args[1], "HELP") && len(args) == 2:
 		return resp.List(
 			resp.Status("DEBUG <subcommand> [<arg> [value] [opt] ...]. Subcommands are:"),
@@ -40,17 +41,6 @@ func debugging(s *session, args [][]byte) resp.Value {
 		)
 	}
 	return reply.SubcommandSyntax(args)
-}
-
-// oneLine makes text fit into a status or an error.
-func oneLine(text string) string {
-	b := []byte(text)
-	for i, c := range b {
-		if c == '\r' || c == '\n' {
-			b[i] = ' '
-		}
-	}
-	return string(b)
 }
 
 // debugSleep blocks this connection, while in Redis it blocks the server. The time counts

@@ -47,10 +47,6 @@ func errExecBecause(fail resp.Value) resp.Value {
 
 func errMoved(addr string) resp.Value { return resp.Err("MOVED 0 " + addr) }
 
-func errHelloOption(option []byte) resp.Value {
-	return resp.Err(fmt.Sprintf("ERR Syntax error in HELLO option '%s'", reply.Shown(option, reply.MaxShown)))
-}
-
 func errSubscriber(spec *spec.Row) resp.Value {
 	return resp.Err(fmt.Sprintf("ERR Can't execute '%s': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context", spec.FullName()))
 }

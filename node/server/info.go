@@ -7,13 +7,8 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-// MEMORY USAGE is in package fsm.
 var infoCode = code{
-	"INFO":                afterWrites(func(s *session, args [][]byte) resp.Value { return s.srv.info.Info(s.srv.ctx, args, s.insists()) }),
-	"MEMORY|DOCTOR":       func(*session, [][]byte) resp.Value { return info.Doctor() },
-	"MEMORY|MALLOC-STATS": func(*session, [][]byte) resp.Value { return info.MallocStats() },
-	"MEMORY|PURGE":        func(*session, [][]byte) resp.Value { return info.Purge() },
-	"MEMORY|STATS":        afterWrites(func(s *session, _ [][]byte) resp.Value { return s.srv.info.MemoryStats() }),
+	"INFO": afterWrites(func(s *session, args [][]byte) resp.Value { return s.srv.info.Info(s.srv.ctx, args, s.insists()) }),
 }
 
 func (s *Server) newReporter() *info.Reporter {

@@ -3,6 +3,7 @@ package server
 import (
 	"crypto/sha1"
 	"encoding/hex"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -92,12 +93,7 @@ func (l *luaRuns) start(r *command.Row, args [][]byte) *luaRun {
 func (l *luaRuns) end(run *luaRun) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for i, r := range l.reading {
-		if r == run {
-			l.reading = append(l.reading[:i], l.reading[i+1:]...)
-			return
-		}
-	}
+	l.reading = slices.DeleteFunc(l.reading, func(r *luaRun) bool { return r == run })
 }
 
 // kill ends all reading functions, or all reading scripts.

@@ -97,7 +97,7 @@ var arrows = append(machineArrows, []arrow{
 		"node/internal/pressure", "fsm", "fsm/cost", "fsm/num", "fsm/spec", "resp"}},
 	{[]string{front + "operator"}, []string{front + "counters", front + "reply", "node/internal/backend", "node/internal/pressure", "fsm", "fsm/acl", "fsm/cost", "fsm/num", "fsm/spec", "resp"}},
 	{[]string{front + "info"}, []string{front + "budget", front + "client", front + "counters", front + "reply", "node/internal/backend", "node/internal/pressure", "node/internal/task", "node/memory", "node/internal/tick",
-		"node/server/internal/pubsub", "node/internal/stats", "node/server/internal/tracking", "fsm", "fsm/acl", "resp"}},
+		"node/server/internal/pubsub", "node/internal/stats", "node/server/internal/tracking", "fsm", "fsm/acl", "fsm/num", "resp"}},
 	{[]string{"node/server/internal/delivery"}, []string{"node/internal/task", "fsm", "resp"}},
 	{[]string{"node/server/..."}, []string{"fsm", "fsm/acl", "fsm/cost", "fsm/num", "fsm/spec", "resp"}}, // what needs no session
 	{[]string{"node", "node/..."}, []string{"node/...", "transport", "fsm", "fsm/acl", "fsm/cost", "fsm/num", "fsm/spec", "resp"}},

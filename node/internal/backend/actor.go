@@ -40,3 +40,10 @@ func ActorOf(ctx context.Context) *Actor {
 }
 
 var self Actor
+
+// WithActor returns a context whose writes are a's.
+func WithActor(ctx context.Context, a Actor) context.Context {
+	c := &ActorContext{Context: ctx}
+	c.Actor.Store(&a)
+	return c
+}

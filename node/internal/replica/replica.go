@@ -174,7 +174,7 @@ func (r *Replica) Group() *consensus.Group { return r.group }
 // Blocking returns the queues of clients in blocking commands.
 func (r *Replica) Blocking() *Blocking { return r.blocking }
 
-// Write applies a group of commands exactly once; see server.Data. A later local read on any
+// Write applies a group of commands exactly once; see backend.Data. A later local read on any
 // connection to this node sees the write.
 func (r *Replica) Write(ctx context.Context, db int, g *fsm.Group) ([]resp.Value, uint64, error) {
 	replies, index, err := r.proposer.write(ctx, db, g)

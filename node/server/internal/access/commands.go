@@ -58,10 +58,8 @@ func aclGetUser(g *Grants, args [][]byte) resp.Value {
 	if u == nil {
 		return resp.Nil
 	}
-	flags := resp.Value{Kind: resp.Set}
-	for _, flag := range u.Flags() {
-		flags.Elems = append(flags.Elems, resp.Str(flag))
-	}
+	flags := resp.Strs(u.Flags()...)
+	flags.Kind = resp.Set
 	d := resp.Dict(resp.Str("flags"), flags, resp.Str("passwords"), resp.Strs(u.Passwords...))
 	d.Elems = append(d.Elems, describeSelector(&u.Selectors[0])...)
 	others := resp.List()
@@ -89,7 +87,7 @@ func aclCat(g *Grants, args [][]byte) resp.Value {
 	}
 	category := strings.ToLower(string(args[2]))
 	if !slices.Contains(acl.Categories, category) {
-		return errCategory(args[2])
+		return resp.Err(fmt.Sprintf("ERR Unknown category '%s'", reply.Shown(args[2], reply.MaxShown)))
 	}
 	list := resp.List()
 	for _, r := range g.all.cfg.Table.All {
@@ -126,7 +124,7 @@ func aclGenPass(_ *Grants, args [][]byte) resp.Value {
 func aclDryRun(g *Grants, args [][]byte) resp.Value {
 	u := g.all.KnownUsers().Get(string(args[2]))
 	if u == nil {
-		return errUserNotFound(args[2])
+		return resp.Err(fmt.Sprintf("ERR User '%s' not found", reply.Shown(args[2], reply.MaxShown)))
 	}
 	return g.all.dryRun(u, args[3:])
 }
@@ -187,14 +185,6 @@ func aclLog(g *Grants, args [][]byte) resp.Value {
 }
 
 var errGenPass = resp.Err(fmt.Sprintf("ERR ACL GENPASS argument must be the number of bits for the output password, a positive number up to %d", maxGenPass))
-
-func errCategory(name []byte) resp.Value {
-	return resp.Err(fmt.Sprintf("ERR Unknown category '%s'", reply.Shown(name, reply.MaxShown)))
-}
-
-func errUserNotFound(name []byte) resp.Value {
-	return resp.Err(fmt.Sprintf("ERR User '%s' not found", reply.Shown(name, reply.MaxShown)))
-}
 
 func errCommandNotFound(name []byte) resp.Value {
 	return resp.Err(fmt.Sprintf("ERR Command '%s' not found", reply.Shown(name, reply.MaxShown)))

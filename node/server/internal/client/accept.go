@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/node/server/internal/counters"
 	"github.com/trivetdb/trivet/node/server/internal/netio"
 	"github.com/trivetdb/trivet/resp"
@@ -36,10 +37,7 @@ func (r *Registry) Serve(l net.Listener, accept func(net.Conn)) error {
 			// Most likely the process has no file descriptors left: wait for some.
 			delay = min(max(2*delay, 5*time.Millisecond), time.Second)
 			r.Log.Warn("cannot accept a connection from a client; trying again", "err", err, "again", delay)
-			select {
-			case <-time.After(delay):
-			case <-r.Ctx.Done():
-			}
+			_ = task.Sleep(r.Ctx, delay) // the next Accept fails if the server has ended
 		}
 	}
 }

@@ -16,7 +16,7 @@ const AskCounts = "COUNTS"
 
 // OwnCounts returns the number of clients of this node, the number of blocked ones, and
 // lists of digests of the keys that these wait for: of all keys, and of those whose
-// deletion ends the wait. Last comes 1 if the node is not paused. Older versions have only the first two.
+// deletion ends the wait. Last comes 1 if the node is not paused.
 func (r *Registry) OwnCounts() resp.Value {
 	all, gone := resp.List(), resp.List()
 	for _, c := range r.List() {

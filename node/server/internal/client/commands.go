@@ -1,6 +1,7 @@
 package client
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/num"
+	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/server/internal/reply"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -71,23 +73,20 @@ func clientCapa(c *Conn, args [][]byte) resp.Value {
 }
 
 func clientSetInfo(c *Conn, args [][]byte) resp.Value {
-	value := string(args[3])
-	switch {
-	case len(value) > MaxName && (resp.Is(args[2], "LIB-NAME") || resp.Is(args[2], "LIB-VER")):
-		return errLongName(strings.ToLower(string(args[2])))
-	case resp.Is(args[2], "LIB-NAME"):
-		if !validName(args[3]) {
-			return errSetInfoValue(args[2])
-		}
-		c.Set(func(who *Identity) { who.LibName = value })
-	case resp.Is(args[2], "LIB-VER"):
-		if !validName(args[3]) {
-			return errSetInfoValue(args[2])
-		}
-		c.Set(func(who *Identity) { who.libVer = value })
-	default:
-		return errSetInfo(args[2])
+	option, value := args[2], args[3]
+	field := &c.Who.LibName
+	if resp.Is(option, "LIB-VER") {
+		field = &c.Who.libVer
+	} else if !resp.Is(option, "LIB-NAME") {
+		return resp.Err(fmt.Sprintf("ERR Unrecognized option '%s'", reply.Shown(option, reply.MaxShown)))
 	}
+	switch {
+	case len(value) > MaxName:
+		return errLongName(strings.ToLower(string(option)))
+	case !validName(value):
+		return resp.Err("ERR " + string(option) + " cannot contain spaces, newlines or special characters.")
+	}
+	c.Set(func(*Identity) { *field = string(value) })
 	return resp.OK
 }
 
@@ -228,10 +227,18 @@ func CheckName(name []byte) resp.Value {
 
 // validName reports whether CLIENT LIST can show a name.
 func validName(name []byte) bool {
-	for _, c := range name {
-		if c < '!' || c > '~' {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(name, func(b byte) bool { return b < '!' || b > '~' })
+}
+
+var (
+	errDBIndex       = resp.Err("ERR DB index is out of range")
+	errClientName    = resp.Err("ERR Client names cannot contain spaces, newlines or special characters.")
+	errNoSuchClient  = resp.Err("ERR No such client")
+	errUnblockReason = resp.Err("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR")
+	errKillID        = resp.Err("ERR client-id should be greater than 0")
+	errListID        = resp.Err("ERR Invalid client ID")
+)
+
+func errLongName(what string) resp.Value {
+	return spec.ErrorID("too-long").Reply(what, MaxName)
 }

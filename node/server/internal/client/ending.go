@@ -26,7 +26,7 @@ func (c *Conn) Kill() {
 	c.Out.Close()
 }
 
-// Retire ends the session. A client that has asked for the change itself is answered first.
+// Retire ends the session after a change of users. A client that has asked for the change itself is answered first.
 // Any goroutine may call it; it does not block.
 func (c *Conn) Retire() {
 	if c.End.Changing.Load() {

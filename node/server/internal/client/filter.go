@@ -108,7 +108,7 @@ func (r *Registry) filterBy(name string, arg []byte, not bool) (filter, resp.Val
 		})
 	case "USER":
 		if !r.HasUser(value) {
-			return nil, errNoSuchUser(arg)
+			return nil, resp.Err(fmt.Sprintf("ERR No such user '%s'", reply.Shown(arg, reply.MaxShown)))
 		}
 		return equal(func(c *Conn) string { return c.Identity().User })
 	case "NAME":
@@ -150,15 +150,7 @@ func lettersOf(of func(*Conn) string, known, what, value string, not bool) (filt
 		}
 		fail = resp.Err(fmt.Sprintf("ERR Unknown %s found in the %s filter: %s", what, where, reply.Shown([]byte(value), reply.MaxShown)))
 	}
-	return func(c *Conn) bool {
-		has := of(c)
-		for _, letter := range value {
-			if !strings.ContainsRune(has, letter) {
-				return false
-			}
-		}
-		return true
-	}, fail
+	return func(c *Conn) bool { return strings.Trim(value, of(c)) == "" }, fail
 }
 
 const (
@@ -176,7 +168,7 @@ func clientType(arg []byte) (string, resp.Value) {
 	case "slave":
 		return "replica", resp.Nil
 	}
-	return "", errClientType(arg)
+	return "", resp.Err(fmt.Sprintf("ERR Unknown client type '%s'", reply.Shown(arg, reply.MaxShown)))
 }
 
 // seconds reads a positive number of seconds.

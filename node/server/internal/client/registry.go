@@ -4,6 +4,7 @@ import (
 	"container/list"
 	"context"
 	"log/slog"
+	"maps"
 	"net"
 	"slices"
 	"sync"
@@ -56,7 +57,7 @@ type Registry struct {
 	Stopping    atomic.Bool  // set under the lock
 
 	lastID  atomic.Int64
-	running sync.WaitGroup // conns, refusals, and snapshots that clients asked for
+	running sync.WaitGroup // sessions, refusals, and snapshots that clients asked for
 
 	mu        sync.Mutex // guards what follows
 	listeners map[net.Listener]bool
@@ -73,7 +74,7 @@ func NewRegistry(cfg Config) *Registry {
 }
 
 // add adds a session unless there are too many. Oldest is a newcomer that made room for it
-// and must be ended. A refusal counts as running too, so that Shutdown waits for it.
+// and must be ended. A refusal counts as running too, so that Stop waits for it.
 func (r *Registry) add(c *Conn, most int) (full, stopping bool, oldest *Conn) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -160,19 +161,16 @@ func (r *Registry) Find(id int64) *Conn {
 	return r.conns[id]
 }
 
-// List returns the conns, the oldest first.
+// List returns the connections, the oldest first.
 func (r *Registry) List() []*Conn {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	list := make([]*Conn, 0, len(r.conns))
-	for _, c := range r.conns {
-		list = append(list, c)
-	}
+	list := slices.AppendSeq(make([]*Conn, 0, len(r.conns)), maps.Values(r.conns))
 	slices.SortFunc(list, func(a, b *Conn) int { return int(a.ID - b.ID) })
 	return list
 }
 
-// Count returns the number of conns on the classic port, or on the other.
+// Count returns the number of connections on the classic port, or on the other.
 func (r *Registry) Count(classic bool) int {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -13,14 +13,14 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-// Purge answers MEMORY PURGE. It collects garbage first, which may take long on a large heap.
-func Purge() resp.Value {
+// purge answers MEMORY PURGE. It collects garbage first, which may take long on a large heap.
+func purge([][]byte) resp.Value {
 	memory.Collect()
 	return resp.OK
 }
 
-// MemoryStats answers MEMORY STATS with those of Redis's fields that are known here.
-func (s *Reporter) MemoryStats() resp.Value {
+// memoryStats answers MEMORY STATS with those of Redis's fields that are known here.
+func (s *Reporter) memoryStats([][]byte) resp.Value {
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
 	status := s.Backend.Status()
@@ -59,8 +59,8 @@ func (s *Reporter) notePeak(used uint64) uint64 {
 	return max(used, peak)
 }
 
-// Doctor answers MEMORY DOCTOR.
-func Doctor() resp.Value {
+// memoryDoctor answers MEMORY DOCTOR.
+func memoryDoctor([][]byte) resp.Value {
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
 	text := fmt.Sprintf("%s are in use, of %s that the process holds. ", reply.Human(m.HeapAlloc), reply.Human(m.Sys-m.HeapReleased))
@@ -75,8 +75,8 @@ func Doctor() resp.Value {
 	return resp.Text(text)
 }
 
-// MallocStats answers MEMORY MALLOC-STATS.
-func MallocStats() resp.Value {
+// mallocStats answers MEMORY MALLOC-STATS.
+func mallocStats([][]byte) resp.Value {
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
 	return resp.Text(fmt.Sprintf("Go runtime %s\nallocated now: %d bytes in %d objects\nallocated ever: %d bytes in %d objects\n"+

@@ -52,3 +52,14 @@ type Reporter struct {
 
 // New returns a reporter, and notes the size of the heap.
 func New(s Sources) *Reporter { return &Reporter{Sources: s, startup: memory.ReadHeap().Used} }
+
+// Commands returns the functions that need nothing of the client, by the names of their rows in package spec.
+func (s *Reporter) Commands() map[string]func(args [][]byte) resp.Value {
+	return map[string]func([][]byte) resp.Value{
+		"LOLWUT":              s.lolwut,
+		"MEMORY|DOCTOR":       memoryDoctor,
+		"MEMORY|MALLOC-STATS": mallocStats,
+		"MEMORY|PURGE":        purge,
+		"MEMORY|STATS":        s.memoryStats,
+	}
+}

@@ -13,7 +13,10 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/node/internal/backend"
+	"github.com/trivetdb/trivet/node/server/internal/reply"
+	"github.com/trivetdb/trivet/resp"
 )
 
 func writeServer(r *report) {
@@ -136,4 +139,32 @@ func writeSaves(r *report) {
 	r.line("rdb_current_bgsave_time_sec", current)
 	r.line("rdb_saves", v.Count)
 	r.line("rdb_saves_consecutive_failures", v.Failures)
+}
+
+// lolwut draws a trivet with as many feet as were asked for, three to nine.
+func (s *Reporter) lolwut(args [][]byte) resp.Value {
+	args = args[1:]
+	if len(args) >= 2 && resp.Is(args[0], "VERSION") {
+		if _, ok := num.Parse(args[1]); !ok {
+			return reply.NotInteger
+		}
+		args = args[2:]
+	}
+	feet := int64(3)
+	if len(args) > 0 {
+		n, ok := num.Parse(args[0])
+		if !ok {
+			return reply.NotInteger
+		}
+		feet = min(max(n, 3), 9)
+	}
+	width := int(feet)*6 - 5
+	var b strings.Builder
+	b.WriteString("  " + strings.Repeat("_", width+2) + "\n")
+	b.WriteString(" (" + strings.Repeat("_", width+2) + ")\n")
+	for _, leg := range []string{"|", "|", "^"} {
+		b.WriteString("   " + leg + strings.Repeat("     "+leg, int(feet)-1) + "\n")
+	}
+	b.WriteString("\nRedis ver. " + s.RedisVersion() + ", trivet " + s.Version + "\n")
+	return resp.Text(b.String())
 }
