@@ -4,16 +4,14 @@ package libraries
 
 import (
 	"context"
-	"io"
-	"net"
+	"iter"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
@@ -23,123 +21,187 @@ import (
 	"github.com/trivetdb/trivet/node/queues"
 	"github.com/trivetdb/trivet/test/cluster"
 	"github.com/trivetdb/trivet/test/internal/confine"
+	"github.com/trivetdb/trivet/test/raw"
 )
 
 // A shortage is a way for a cluster to be full.
 type shortage struct {
 	name    string
-	refusal string // part of the error
+	refusal string  // part of the error
+	routes  []route // on which TestDrain runs every library
 	// start returns a cluster, and a function that makes it full.
-	start func(t *testing.T) (c *cluster.Cluster, fill func())
+	start func(t *testing.T, nodes int) (c *cluster.Cluster, fill func())
 }
 
 var shortages = []shortage{
-	{"disk", "No space left on device", clusterOnVolume},
-	{"memory", "command not allowed when used memory", clusterInLittleMemory},
+	{"disk", "No space left on device", []route{direct}, clusterOnVolume},
+	{"memory", "command not allowed when used memory", routes, clusterInLittleMemory},
 }
 
-// TestDrain builds a backlog without workers, and makes the cluster full. Workers that start then
-// must run all of it, with its retries and chains, while a producer on another host keeps being refused.
-func TestDrain(t *testing.T) {
-	for _, short := range shortages {
-		for _, l := range libraries {
-			if l.name == taskiqPubSub.name { // it keeps no backlog
+// delay is how long each job waits that is added beyond a limit, if a node cannot tell who sends it.
+const delay = 500 * time.Millisecond
+
+var madeUp = library{
+	name: "made-up", install: python("madeup"), produce: script,
+	workers: func(tools toolset, _ string, _ []string) [][]string {
+		app := []string{tools.bin("python"), tools.file("app.py")}
+		return [][]string{slices.Concat(app, []string{"work"}), slices.Concat(app, []string{"schedule"})}
+	},
+}
+
+// eachBacklog runs a test in parallel for each route, and each library that keeps a backlog.
+func eachBacklog(t *testing.T, routes []route, test func(*testing.T, route, library)) {
+	for _, r := range routes {
+		for _, l := range slices.Concat(libraries, []library{laravel("phpredis"), laravel("predis"), madeUp}) {
+			if l.name == taskiqPubSub.name {
 				continue
 			}
-			t.Run(short.name+"/"+l.name, func(t *testing.T) { drainFull(t, short, l) })
+			t.Run(r.name+"/"+l.name, func(t *testing.T) {
+				t.Parallel()
+				test(t, r, l)
+			})
 		}
 	}
 }
 
-func drainFull(t *testing.T, short shortage, l library) {
-	tools := l.install(t, url)
-	c, fill := short.start(t)
-	s := newScenario(t, c, l, url, tools)
-	backlog := []string{"JOBS=200", "PAUSE=0", "NO_RESULTS=yes", "STOP=" + s.dir}
-	if l.name == sidekiq.name || l.name == asynq.name {
-		backlog = append(backlog, "STEADY=yes")
-	}
-	s.produce(backlog...)
+// An overload is a scenario in which workers start on a backlog that is over some limit.
+type overload struct {
+	*scenario
+	refusal string // part of the limit's error
+	entry   string // the address for producers
+}
+
+// newOverload builds a backlog of all kinds of jobs. No worker runs yet.
+func newOverload(t *testing.T, c *cluster.Cluster, r route, l library, refusal string) *overload {
+	t.Helper()
+	workers, producers := r.open(t, c)
+	s := &scenario{t: t, library: l, mode: url, dir: t.TempDir(), cluster: c, home: c.Settled(), only: workers, tools: l.install(t, url)}
+	s.env = append(s.environment(), s.tools.env...)
+	s.produce("JOBS=40", "PAUSE=0", "NO_RESULTS=yes", "STOP="+s.dir, "NODES="+producers)
 	if status := s.producers[0].ends(patience); status != 0 {
 		t.Fatalf("the first producer ended with status %d", status)
 	}
-	// A push of dramatiq that also removes a dead process from a sorted set counts as a move.
-	passes := 0
-	if l.name == dramatiq.name {
-		passes = 2
-	}
-	accepted := func(l *ledger) bool {
-		return len(slices.DeleteFunc(slices.Clone(l.made), func(job string) bool { return !strings.HasPrefix(job, "producer2-") })) > passes
-	}
-
-	fill()
-	s.produce("JOBS=1", "STEADY=yes", "NO_RESULTS=yes", "NODES="+fromOtherHost(t, s.home.Redis))
-	s.until("a producer is refused", func(l *ledger) bool { return len(l.unsure) > 0 || accepted(l) })
-	client := s.home.Client()
-	defer client.Close()
-	keys, refused := client.DBSize(t.Context()).Val(), len(s.ledger.unsure)
-	s.until("it is refused again", func(l *ledger) bool { return len(l.unsure) > refused+3 || accepted(l) })
-	if now := client.DBSize(t.Context()).Val(); now > keys {
-		t.Errorf("refused jobs have left %d keys", now-keys)
-	}
-
-	if l.name == celery.name || l.name == huey.name { // their retries and chains look like this producer's jobs
-		s.produce("JOBS=1", "STEADY=yes")
-	}
-	s.work()
-	s.until("the backlog has run", func(l *ledger) bool { return len(l.missing()) == 0 || s.complaint(short) != "" })
-	refused = len(s.ledger.unsure)
-	s.until("the cluster is still full", func(l *ledger) bool { return len(l.unsure) > refused || accepted(l) })
-	for _, p := range s.producers[1:] {
-		p.cmd.Process.Signal(syscall.SIGKILL)
-		p.ends(patience)
-	}
-	s.producers = s.producers[:1] // or their end would count as a crash
-	s.until("all that was accepted has run", func(l *ledger) bool { return len(l.missing()) == 0 || s.complaint(short) != "" })
-	s.stopWorkers()
-
-	end := read(t, s.dir)
-	t.Logf("%d jobs ran, %d failed once as told, %d were refused", len(end.runs), len(end.fails), len(end.unsure))
-	registry := l.name == arq.name // a short sorted set of IDs counts as one, and takes them until its share is used
-	swept := l.name == saq.name    // a worker that starts may sweep the job that another has just taken
-	if accepted(end) && !registry || len(end.repeated()) > 0 && !swept || len(end.wrong) > 0 {
-		t.Errorf("accepted from another host: %t; ran twice: %.300q; wrong: %.300q", accepted(end), end.repeated(), end.wrong)
-	}
-	for job, why := range end.unsure {
-		if end.runs[job] > 0 || !strings.Contains(why, short.refusal) && !strings.HasPrefix(why, "SendTaskError") { // taskiq hides the cause
-			t.Fatalf("%s ran %d times after the error %q", job, end.runs[job], why)
+	if r.renamed {
+		for _, key := range raw.Connect(t, s.home.Redis).Do("KEYS", "*").Elems {
+			if slices.ContainsFunc(keyWords, func(word string) bool { return strings.Contains(key.Str, word) }) {
+				t.Fatalf("the key %q is not renamed", key.Str)
+			}
 		}
 	}
-	if line := s.complaint(short); line != "" {
-		t.Errorf("a worker was refused: %s", line)
-	}
-	c.SameState()
+	return &overload{s, refusal, producers}
 }
 
-// TestDrainWithoutHosts gives each of the workers' connections an address of its own, so a node has only the
-// requests to go by. That is also all it has if producers on the workers' host have borrowed what they can.
-func TestDrainWithoutHosts(t *testing.T) {
-	short := shortages[1]
-	for _, l := range []library{celery, sidekiq, taskiqList, taskiqStream} {
-		t.Run(l.name, func(t *testing.T) {
-			tools := l.install(t, url)
-			c, fill := short.start(t)
-			s := newScenario(t, c, l, url, tools)
-			s.produce("JOBS=200", "PAUSE=0", "NO_RESULTS=yes", "STOP="+s.dir)
-			if status := s.producers[0].ends(patience); status != 0 {
-				t.Fatalf("the producer ended with status %d", status)
-			}
-			fill()
-			var hosts atomic.Int32
-			s.env = append(s.env, "NODES="+relayFrom(t, s.home.Redis, func() net.IP { return net.IPv4(127, 0, 1, byte(hosts.Add(1))) }))
-			s.work()
-			s.until("the backlog has run", func(l *ledger) bool { return len(l.missing()) == 0 || s.complaint(short) != "" })
-			s.stopWorkers()
-			if line := s.complaint(short); line != "" || len(s.ledger.fails) == 0 || hosts.Load() < 2 {
-				t.Errorf("%d jobs were retried, on %d connections; refused: %s", len(s.ledger.fails), hosts.Load(), line)
-			}
+// A flood is a producer that adds plain jobs as fast as it can.
+type flood struct {
+	*process
+	ledger *ledger
+	stop   string // once this file exists, it ends after its next accepted job
+}
+
+func (o *overload) flood() flood {
+	stop := filepath.Join(o.t.TempDir(), "stop")
+	o.produce("JOBS=1", "STEADY=yes", "NO_RESULTS=yes", "NODES="+o.entry, "STOP="+stop)
+	return flood{o.producers[len(o.producers)-1], &o.ledger, stop}
+}
+
+func (f flood) accepted() int { return f.count(slices.Values(f.ledger.made)) }
+func (f flood) refused() int  { return f.count(maps.Keys(f.ledger.unsure)) }
+
+func (f flood) count(jobs iter.Seq[string]) (n int) {
+	for job := range jobs {
+		if strings.HasPrefix(job, f.name+"-") {
+			n++
+		}
+	}
+	return n
+}
+
+// answered waits until a flood has had so many more replies, of either kind.
+func (o *overload) answered(f flood, more int) {
+	o.t.Helper()
+	o.ledger.follow(o.t, o.dir)
+	want := f.accepted() + f.refused() + more
+	o.until(f.name+" is answered", func(*ledger) bool { return f.accepted()+f.refused() >= want })
+}
+
+// startWorkers starts the first and the last of the library's workers, which differ most.
+func (o *overload) startWorkers() {
+	all := o.library.workers(o.tools, o.mode, o.nodes())
+	o.workers = []*process{o.start("worker1", all[0]), o.start("worker2", all[len(all)-1])}
+}
+
+// ran waits until all jobs have run that a producer, or any if the name is empty, was told are accepted.
+func (o *overload) ran(producer string) {
+	o.t.Helper()
+	o.until("the accepted jobs have run", func(l *ledger) bool {
+		if line := o.complaint(); line != "" {
+			o.t.Fatalf("a worker was refused: %s", line)
+		}
+		return !slices.ContainsFunc(l.missing(), func(job string) bool { return strings.HasPrefix(job, producer) })
+	})
+}
+
+// finish stops the workers once all jobs have run, and checks that each ran once and no refused one did.
+func (o *overload) finish() {
+	o.t.Helper()
+	o.ran("")
+	o.stopWorkers()
+	if line := o.complaint(); line != "" {
+		o.t.Errorf("a worker was refused: %s", line)
+	}
+	o.workers = nil
+	end := read(o.t, o.dir)
+	o.t.Logf("%d jobs ran, %d failed once as told, %d were refused", len(end.runs), len(end.fails), len(end.unsure))
+	swept := o.library.name == saq.name // a worker that starts may sweep the job that another has just taken
+	if len(end.repeated()) > 0 && !swept || len(end.wrong) > 0 {
+		o.t.Errorf("ran twice: %.300q; wrong: %.300q", end.repeated(), end.wrong)
+	}
+	for job, why := range end.unsure {
+		if end.runs[job] > 0 || !strings.Contains(why, o.refusal) && !strings.HasPrefix(why, "SendTaskError") { // taskiq hides the cause
+			o.t.Fatalf("%s ran %d times after the error %q", job, end.runs[job], why)
+		}
+	}
+	o.cluster.SameState()
+}
+
+// TestDrain builds a backlog without workers, and makes the cluster full. Workers that start then must run
+// all of it, with its retries and chains. A producer is refused all the while, or slowed if it could be a worker.
+func TestDrain(t *testing.T) {
+	for _, short := range shortages {
+		t.Run(short.name, func(t *testing.T) {
+			eachBacklog(t, short.routes, func(t *testing.T, r route, l library) { drainFull(t, short, r, l) })
 		})
 	}
+}
+
+func drainFull(t *testing.T, short shortage, r route, l library) {
+	c, fill := short.start(t, r.nodes)
+	o := newOverload(t, c, r, l, short.refusal)
+	fill()
+	f := o.flood()
+	o.answered(f, 1)
+	admin := raw.Connect(t, o.home.Redis)
+	keys := admin.Do("DBSIZE").Int
+	o.answered(f, 4)
+	if left := admin.Do("DBSIZE").Int - keys; left > 0 || f.accepted() > 0 {
+		t.Fatalf("before any worker has started, %d jobs were accepted, and there are %d more keys", f.accepted(), left)
+	}
+
+	began := time.Now()
+	o.startWorkers()
+	o.ran("producer1-")
+	o.answered(f, 4) // the cluster is still full
+	f.cmd.Process.Kill()
+	f.ends(patience)
+	o.producers = nil // or its end would count as a crash
+	accepted, took := f.accepted(), time.Since(began)
+	switch {
+	case !r.shared() && accepted > 0:
+		t.Errorf("%d jobs of a producer were accepted", accepted)
+	case r.shared() && (accepted == 0 || accepted > int(took/delay)+1):
+		t.Errorf("%d jobs from the workers' address were accepted in %v", accepted, took)
+	}
+	o.finish()
 }
 
 // TestDrainPaused resumes a queue in a full cluster, from a host without workers.
@@ -149,7 +211,7 @@ func TestDrainPaused(t *testing.T) {
 			continue
 		}
 		t.Run(l.name, func(t *testing.T) {
-			c, fill := clusterInLittleMemory(t)
+			c, fill := clusterInLittleMemory(t, 3)
 			a := connectActionTestTo(t, l, c)
 			a.ask("add")
 			a.ask("pause")
@@ -169,56 +231,19 @@ func TestDrainPaused(t *testing.T) {
 	}
 }
 
-func fromOtherHost(t *testing.T, node string) string {
-	return relayFrom(t, node, func() net.IP { return net.IPv4(127, 0, 0, 2) })
-}
-
-// relayFrom returns the address of a relay to a node, whose connections come from other loopback addresses.
-func relayFrom(t *testing.T, node string, source func() net.IP) string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { l.Close() })
-	relay := func(to, from net.Conn) {
-		io.Copy(to, from)
-		to.Close()
-	}
-	go func() {
-		for client, err := l.Accept(); err == nil; client, err = l.Accept() {
-			dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: source()}}
-			if server, err := dialer.Dial("tcp", node); err == nil {
-				go relay(server, client)
-				go relay(client, server)
-			} else {
-				client.Close()
-			}
-		}
-	}()
-	return l.Addr().String()
-}
-
-// harmless matches the refusals that workers get over. Celery's workers greet each other through
-// lists, and log a traceback if they cannot. asynq's first heartbeat may come before a job is taken, and
-// it may aggregate a group on a connection that has taken none.
-var harmless = regexp.MustCompile(`Control command error|^redis\.exceptions\.|Failed to write server state|` + refusedAggregation.String())
-
-var refusedAggregation = regexp.MustCompile(`Failed to enqueue aggregated task.*QUEUEFULL`)
+// harmless matches the refusals that workers get over, before their address has taken a job. Celery's workers
+// greet each other through lists, and log a traceback if they cannot.
+var harmless = regexp.MustCompile(`Control command error|^redis\.exceptions\.`)
 
 // complaint returns a line in which a worker has logged a refusal, or "".
-func (s *scenario) complaint(short shortage) string {
-	return s.logged(func(line string) bool { return strings.Contains(line, short.refusal) && !harmless.MatchString(line) })
-}
-
-// logged returns a matching line from a worker's log, or "".
-func (s *scenario) logged(match func(line string) bool) string {
-	for _, w := range s.workers {
+func (o *overload) complaint() string {
+	for _, w := range o.workers {
 		text, err := os.ReadFile(w.log)
 		if err != nil {
-			s.t.Fatal(err)
+			o.t.Fatal(err)
 		}
 		for line := range strings.Lines(string(text)) {
-			if match(line) {
+			if strings.Contains(line, o.refusal) && (o.library.name != celery.name || !harmless.MatchString(line)) {
 				return w.name + ": " + line
 			}
 		}
@@ -226,14 +251,14 @@ func (s *scenario) logged(match func(line string) bool) string {
 	return ""
 }
 
-// clusterOnVolume runs three nodes on one file system. Filling it leaves each node the rest of its
+// clusterOnVolume runs nodes on one file system. Filling it leaves each node the rest of its
 // current log segment, and a little for other files.
-func clusterOnVolume(t *testing.T) (*cluster.Cluster, func()) {
+func clusterOnVolume(t *testing.T, nodes int) (*cluster.Cluster, func()) {
 	t.Helper()
 	dir := confine.NewVolume(t, 2048).Dir
 	c := cluster.New(t, "--on-follower", "forward")
-	for _, name := range []string{"a", "b", "c"} {
-		c.Add("--bootstrap-expect", "3", "--data", filepath.Join(dir, name)).Start()
+	for i := range nodes {
+		c.Add("--bootstrap-expect", strconv.Itoa(nodes), "--data", filepath.Join(dir, strconv.Itoa(i))).Start()
 	}
 	c.Leveled()
 	return c, func() {
@@ -253,14 +278,14 @@ func clusterOnVolume(t *testing.T) (*cluster.Cluster, func()) {
 	}
 }
 
-// clusterInLittleMemory runs three nodes with a memory limit. Filling it adds long keys, which stay in
+// clusterInLittleMemory runs nodes with a memory limit. Filling it adds long keys, which stay in
 // memory, until there are so many that draining does not get below the limit.
-func clusterInLittleMemory(t *testing.T) (*cluster.Cluster, func()) {
+func clusterInLittleMemory(t *testing.T, nodes int) (*cluster.Cluster, func()) {
 	t.Helper()
 	const memory = 128 << 20
 	c := cluster.New(t, "--on-follower", "forward")
-	for range 3 {
-		n := c.Add("--bootstrap-expect", "3")
+	for range nodes {
+		n := c.Add("--bootstrap-expect", strconv.Itoa(nodes))
 		n.Through = []string{"env", "GOMEMLIMIT=" + strconv.Itoa(memory)}
 		n.Start()
 	}

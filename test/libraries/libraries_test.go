@@ -15,14 +15,15 @@
 //	go test ... -run TestMoveFromSentinel -args -move-rounds 8   the same from a Redis under Sentinel
 //	go test ... -run TestRemedies               faults of libraries when connections die, also on Redis 8.8
 //	go test ... -run TestDrain                  workers empty a cluster that is full; needs root
+//	go test ... -run TestQueueLimit/haproxy/huey           the same at a queue's limit: one route, one library
 //	go test ... -run TestSoak -args -soak 2h    backlogs larger than memory, with faults and an archive; needs root
 //	go test ... -run TestBacklog -args -backlog 1000000    large backlogs, compared with Redis 8.8
 //
 // Each library has a directory with workers and producers as a user would write
 // them, and a file that pins the versions. What they need is installed from the
 // package registries into the user's cache directory: Python 3 with venv, Node
-// with npm, Go, and Debian's ruby-sidekiq and redis-server must be there. What is
-// missing is a failure.
+// with npm, Go, and Debian's ruby-sidekiq, haproxy and redis-server must be there.
+// What is missing is a failure.
 package libraries
 
 import (
@@ -46,6 +47,7 @@ var (
 )
 
 func TestMain(m *testing.M) {
+	flag.DurationVar(&patience, "patience", 10*time.Minute, "how long to wait for anything that should happen soon, on a busy machine")
 	flag.Parse()
 	os.Exit(cluster.Main(m, func(testing.TB) {}))
 }

@@ -15,10 +15,9 @@ import (
 	"github.com/trivetdb/trivet/test/cluster"
 )
 
-const (
-	producers = 3
-	patience  = 10 * time.Minute // for anything that should happen soon, on a busy machine
-)
+const producers = 3
+
+var patience time.Duration // see TestMain
 
 // A scenario is one library in one mode on one cluster.
 type scenario struct {
@@ -36,6 +35,7 @@ type scenario struct {
 	servers   []*process // of an application, beside its workers
 	started   int        // workers, those that ended included
 	workers   []*process // that run
+	produced  int        // producers, those that were killed included
 	producers []*process
 	hard      int // ends by SIGKILL
 	soft      int // ends by SIGTERM
@@ -111,7 +111,8 @@ func (s *scenario) produce(more ...string) {
 	if s.mode == through {
 		more = append(more, "NODES="+s.service.producers)
 	}
-	s.producers = append(s.producers, s.start(fmt.Sprintf("producer%d", len(s.producers)+1), s.library.produce(s.tools), more...))
+	s.produced++
+	s.producers = append(s.producers, s.start(fmt.Sprintf("producer%d", s.produced), s.library.produce(s.tools), more...))
 }
 
 func (s *scenario) start(name string, args []string, more ...string) *process {
