@@ -277,8 +277,16 @@ func fillDisks(b *backlog) (err error) {
 	for _, n := range b.nodes[:voters] {
 		defer func() { err = errors.Join(err, n.disk.Heal()) }()
 	}
+	// The other clients take jobs, so otherwise the pushes from this host would only be slowed.
+	if _, err := b.ask(b.others[0], time.Minute, "CONFIG", "SET", "worker-users", "nobody"); err != nil {
+		return err
+	}
+	defer func() {
+		_, unset := b.ask(b.others[0], time.Minute, "CONFIG", "SET", "worker-users", "")
+		err = errors.Join(err, unset)
+	}()
 	free := int64(160 << 20)
-	err = until(4*time.Minute, func() error { // the other clients make this a worker's host, so the pushes first use up a loan
+	err = until(4*time.Minute, func() error {
 		free = max(free-8<<20, 80<<20)
 		for _, n := range b.nodes[:voters] {
 			if err := n.disk.Full(free); err != nil {

@@ -129,7 +129,7 @@ func refused(t *testing.T, r *rand.Rand, conn *redis.Client, most int) {
 	t.Fatalf("%d writes of 512 KB were let in", most)
 }
 
-// elsewhere returns a client of the same node from another address. A push from a worker's own counts as a retry.
+// elsewhere returns a client of the same node from another address. A push from a worker's own is never refused.
 func elsewhere(conn *redis.Client) *redis.Client {
 	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2)}}
 	return redis.NewClient(&redis.Options{Addr: conn.Options().Addr, Dialer: dialer.DialContext, MaxRetries: -1})

@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"regexp"
 	"strconv"
 	"strings"
 	"sync"
@@ -86,7 +85,7 @@ func (c *client) fillUpTo(rounds, pad int, code string) (done int) {
 	for done < rounds {
 		next := min(rounds, done+max(1, min(2000, 2*mib/(pad+1))))
 		from := c
-		if strings.Contains(code, "XREADGROUP") { // its next write would be a worker's, which waits at a limit
+		if strings.Contains(code, "XREADGROUP") { // it could put back as many jobs as it has taken
 			from = c.lab.connect()
 		}
 		ok := from.accepted(loop(done, next, pad, code))
@@ -219,23 +218,20 @@ func fillWithSmallJobs(_ *lab, c *client) {
 	c.expect(jobs, "LLEN", "wait")
 }
 
-// fillHeadroom goes on to take jobs and keep their results, until that is refused too. It pops outside the script,
-// or it would count as a worker, whose writes wait.
+// fillHeadroom goes on to take jobs and keep their results as a worker, until most of the reserve is used.
+// At its end, the writes would wait.
 func fillHeadroom(l *lab, c *client) {
 	fillWithSmallJobs(l, c)
+	c.must("CONFIG", "SET", "worker-users", "default")
 	const step = 2000
 	for done := 0; ; done += step {
-		store := loop(done, done+step, 114, `redis.call('SET', 'result:' .. i, i .. pad)`)
-		if !c.accepted(multi(words("RPOP", "wait", step), store)...) {
+		info := c.must("INFO", "memory").Str
+		if limit := infoNumber(info, "data_pinned_limit"); infoNumber(info, "data_pinned") >= limit+limit/5 {
 			break
 		}
+		c.mustAll(multi(words("RPOP", "wait", step), loop(done, done+step, 114, `redis.call('SET', 'result:' .. i, i .. pad)`))...)
 	}
-	const fields = `data_pinned:(\d+)\s[^$]*data_pinned_limit:(\d+)`
-	sizes := regexp.MustCompile(fields).FindStringSubmatch(c.must("INFO", "memory").Str)
-	pinned, _ := strconv.Atoi(sizes[1])
-	if limit, _ := strconv.Atoi(sizes[2]); pinned < limit+limit/5 {
-		l.find("refused", "results were refused at %d pinned bytes, with a limit of %d", pinned, limit)
-	}
+	c.must("CONFIG", "SET", "worker-users", "nobody")
 }
 
 func fullDiskExpire(_ *lab, c *client) {
@@ -493,7 +489,7 @@ func crowd(push bool) func(*lab, *client) {
 				if push && conn.Send(words("LPUSH", "uploads", padding()[:60_000])) == nil {
 					if v, err := conn.Receive(); err == nil {
 						answered.Add(1)
-						if !v.IsError() { // the canary's worker is on the same host, so a push may borrow space
+						if !v.IsError() { // the fill may have left some space
 							stored.Add(1)
 						}
 					}

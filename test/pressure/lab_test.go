@@ -66,7 +66,11 @@ func newLab(t *testing.T, m machine) *lab {
 		}
 		volumes, l.cgroups = append(volumes, v), append(l.cgroups, c)
 	}
-	l.Cluster = cluster.Of(t, cmp.Or(*before, l.binary), append([]string{"--on-follower", "forward"}, m.flags...)...)
+	flags := append([]string{"--on-follower", "forward"}, m.flags...)
+	if *before == "" { // the canary takes jobs, so otherwise no client on this host would be refused at a limit
+		flags = append(flags, "--worker-users", "nobody")
+	}
+	l.Cluster = cluster.Of(t, cmp.Or(*before, l.binary), flags...)
 	for i, v := range volumes {
 		n := l.Add("--bootstrap-expect", strconv.Itoa(*nodes), "--data", filepath.Join(v.Dir, "data"))
 		n.Through = l.cgroups[i].Through()
