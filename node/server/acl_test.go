@@ -343,3 +343,23 @@ func TestSortOfOthers(t *testing.T) {
 	joe.ask("SORT own:l BY secret:* STORE new", noKey)
 	joe.ask("SORT secret BY secret:*", noKey)
 }
+
+// A command that is denied only when EXEC runs it is logged as one of a transaction.
+func TestDenialInExec(t *testing.T) {
+	f := start(t, Options{})
+	root, joe := dial(t, f.redis), dial(t, f.redis)
+	root.ask("ACL SETUSER joe on nopass ~* +@all", "+OK\r\n")
+	joe.ask("AUTH joe x", "+OK\r\n")
+	joe.ask("MULTI", "+OK\r\n")
+	joe.ask("GET k", "+QUEUED\r\n")
+	root.ask("ACL SETUSER joe -get", "+OK\r\n")
+	joe.value("EXEC")
+	joe.value("GET k")
+	var contexts []string
+	for _, entry := range root.value("ACL LOG").Elems {
+		contexts = append(contexts, entry.Elems[5].Str)
+	}
+	if got := strings.Join(contexts, " "); got != "toplevel multi" {
+		t.Errorf("the contexts are %q", got)
+	}
+}

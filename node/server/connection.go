@@ -127,7 +127,7 @@ func (s *session) greeting() resp.Value {
 	}
 	return resp.Dict(
 		resp.Str("server"), resp.Str("redis"),
-		resp.Str("version"), resp.Str(s.srv.redisVersion()),
+		resp.Str("version"), resp.Str(s.srv.opts.RedisVersion),
 		resp.Str("proto"), resp.Int(proto),
 		resp.Str("id"), resp.Int(s.ID),
 		resp.Str("mode"), resp.Str(s.srv.info.Mode()),

@@ -8,7 +8,6 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/internal/backend"
-	"github.com/trivetdb/trivet/node/server/internal/client"
 	"github.com/trivetdb/trivet/node/server/internal/operator"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -32,7 +31,7 @@ func (s *Server) newOperatorService() *operator.Service {
 // operatorSession returns what the commands of package operator remember of the client.
 func (s *session) operatorSession() *operator.Session {
 	if s.admin == nil {
-		s.admin = s.srv.admin.NewSession(s.Ctx, operatorConn{s})
+		s.admin = s.srv.admin.NewSession(&s.Conn, operatorConn{s})
 	}
 	return s.admin
 }
@@ -40,17 +39,11 @@ func (s *session) operatorSession() *operator.Session {
 // An operatorConn implements operator.Conn.
 type operatorConn struct{ s *session }
 
-func (c operatorConn) Fail(err error)       { c.s.call.fault = err }
-func (c operatorConn) Quit()                { c.s.End.Quit = true }
-func (c operatorConn) RemoteAddr() net.Addr { return c.s.Net.RemoteAddr() }
-func (c operatorConn) Settle() bool         { return c.s.grants.Settle() }
-func (c operatorConn) RepliesOff() bool     { return c.s.replies.omits(resp.Simple) }
+func (c operatorConn) Fail(err error)   { c.s.call.fault = err }
+func (c operatorConn) Settle() bool     { return c.s.grants.Settle() }
+func (c operatorConn) RepliesOff() bool { return c.s.replies.omits(resp.Simple) }
 func (c operatorConn) CanDetach() bool {
 	return !c.s.Visitor && !c.s.feeds.Subscribes() && !c.s.feeds.Monitor
-}
-
-func (c operatorConn) MarkLeaderAware() {
-	c.s.Set(func(who *client.Identity) { who.LeaderAware = true })
 }
 
 func (c operatorConn) Read(command *fsm.Command, args [][]byte) (resp.Value, error) {

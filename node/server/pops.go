@@ -89,13 +89,6 @@ func (s *session) lose(pops []numbered) {
 	}
 }
 
-// warnUntracked logs, once, that the kernel cannot say which replies have arrived.
-func (s *Server) warnUntracked(err error) {
-	s.untracked.Do(func() {
-		s.log.Warn("this system does not report which replies clients have received; as in Redis, a popped element is lost if its connection breaks after the reply is written", "err", err)
-	})
-}
-
 // settleTimeout is how long a shutdown that has run out of time still takes to report deliveries.
 const settleTimeout = 3 * time.Second
 

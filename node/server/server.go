@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"net"
@@ -49,7 +50,7 @@ type Options struct {
 	Name         string                // of the node, for CLIENT LIST
 	FirstID      int64                 // client IDs begin after it: they must be unique in the cluster
 	Version      string                // of trivet, for INFO
-	RedisVersion string                // that HELLO and INFO report; default: by the cluster's level
+	RedisVersion string                // that HELLO and INFO report; default: the one whose commands trivet has
 	RunID        string                // of this process, 40 hexadecimal digits
 	RedisAddr    string                // host:port that Redis clients connect to, for INFO
 	ClassicAddr  string                // the same for classic clients
@@ -118,7 +119,6 @@ type Server struct {
 	admission   *admission.Controller
 	admin       *operator.Service
 	pops        *delivery.Tracker
-	untracked   sync.Once   // see warnUntracked
 	readOnly    atomic.Bool // see SetReadOnly
 	removed     atomic.Bool // see Dismiss
 	quarantined atomic.Bool // see Quarantine
@@ -141,6 +141,7 @@ func New(opts Options) *Server {
 	if opts.GuestTime <= 0 {
 		opts.GuestTime = defaultGuestTime
 	}
+	opts.RedisVersion = cmp.Or(opts.RedisVersion, command.NewestRedis)
 	if opts.Queues == nil {
 		opts.Queues = new(queues.Recorder)
 	}
@@ -164,7 +165,7 @@ func New(opts Options) *Server {
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.conns = client.NewRegistry(client.Config{
 		Ctx: s.ctx, Node: opts.Name, FirstID: opts.FirstID, Linearizable: opts.Linearizable, WriteTimeout: opts.WriteTimeout, GuestTime: opts.GuestTime,
-		SessionBytes: int64(unsafe.Sizeof(session{})), Memory: opts.ClientMemory, Budget: s.usage.Budget, Counts: &s.counts, Log: s.log, Backend: opts.Backend, Untracked: s.warnUntracked,
+		SessionBytes: int64(unsafe.Sizeof(session{})), Memory: opts.ClientMemory, Budget: s.usage.Budget, Counts: &s.counts, Log: s.log, Backend: opts.Backend,
 		HasUser: func(name string) bool { return s.KnownUsers().Get(name) != nil },
 	})
 	s.pops = delivery.NewTracker(delivery.Config{Level: func() uint64 { return s.opts.Backend.Level() }, Log: s.log, Write: func(ctx context.Context, g *fsm.Group) ([]resp.Value, error) {

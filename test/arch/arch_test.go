@@ -95,7 +95,7 @@ var arrows = append(machineArrows, []arrow{
 		"node/internal/backend", "node/internal/stats", "node/internal/web", "fsm", "fsm/acl", "fsm/num", "fsm/spec", "resp"}},
 	{[]string{front + "feed"}, []string{front + "client", front + "command", front + "pubsub", front + "reply", front + "tracking",
 		"node/internal/pressure", "fsm", "fsm/cost", "fsm/num", "fsm/spec", "resp"}},
-	{[]string{front + "operator"}, []string{front + "counters", front + "reply", "node/internal/backend", "node/internal/pressure", "fsm", "fsm/acl", "fsm/cost", "fsm/num", "fsm/spec", "resp"}},
+	{[]string{front + "operator"}, []string{front + "client", front + "counters", front + "reply", "node/internal/backend", "node/internal/pressure", "fsm", "fsm/acl", "fsm/cost", "fsm/num", "fsm/spec", "resp"}},
 	{[]string{front + "info"}, []string{front + "budget", front + "client", front + "counters", front + "reply", "node/internal/backend", "node/internal/pressure", "node/internal/task", "node/memory", "node/internal/tick",
 		"node/server/internal/pubsub", "node/internal/stats", "node/server/internal/tracking", "fsm", "fsm/acl", "fsm/num", "resp"}},
 	{[]string{"node/server/internal/delivery"}, []string{"node/internal/task", "fsm", "resp"}},

@@ -84,7 +84,7 @@ func (r *Registry) Open(c *Conn, conn net.Conn, reader *resp.Reader) {
 	c.Ctx = &c.acting // outermost, since every write looks for it
 	c.Out = netio.NewOutput(netio.Config{
 		Conn: conn, Try: transport.TryWriter(conn), Unacked: func() (int, error) { return transport.Unacked(conn) },
-		Timeout: r.WriteTimeout, Abort: c.Kill, Account: c.Usage, Untracked: r.Untracked, Patient: c.patient,
+		Timeout: r.WriteTimeout, Abort: c.Kill, Account: c.Usage, Untracked: r.warnUntracked, Patient: c.patient,
 		Bytes: &r.Counts.Out, Writes: &r.Counts.Writes, TimedOut: &r.Counts.Silent,
 	})
 	_, c.Operator = conn.RemoteAddr().(*net.UnixAddr)
@@ -129,4 +129,11 @@ func (r *Registry) Start(c *Conn, most int, session interface{ Run() }) (full bo
 		}()
 	}
 	return full
+}
+
+// warnUntracked logs, once, that the kernel cannot say which replies have arrived.
+func (r *Registry) warnUntracked(err error) {
+	r.untracked.Do(func() {
+		r.Log.Warn("this system does not report which replies clients have received; as in Redis, a popped element is lost if its connection breaks after the reply is written", "err", err)
+	})
 }

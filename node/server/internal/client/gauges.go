@@ -28,7 +28,8 @@ type Gauges struct {
 	Idle   atomic.Int64                // since when the session waits for a command, the same; 0 if it does not, or is a subscriber
 
 	Sub, PSub, SSub    atomic.Int64 // subscriptions
-	InTx, Monitor      atomic.Bool
+	InTx               atomic.Bool  // from MULTI until EXEC has run its commands
+	Monitor            atomic.Bool
 	Commands           atomic.Int64 // queued by MULTI
 	NoEvict, NoTouch   atomic.Bool
 	Tracks, Broadcasts atomic.Bool

@@ -42,7 +42,6 @@ type Config struct {
 	Log          *slog.Logger
 	Backend      backend.Backend // asks the other members
 	HasUser      func(name string) bool
-	Untracked    func(error) // see netio.Config
 }
 
 // A Registry has a server's listeners and connections. Any goroutine may call its methods.
@@ -56,8 +55,9 @@ type Registry struct {
 	MaxMessages atomic.Int64 // unread bytes of a subscriber or monitor; 0 is no limit
 	Stopping    atomic.Bool  // set under the lock
 
-	lastID  atomic.Int64
-	running sync.WaitGroup // sessions, refusals, and snapshots that clients asked for
+	untracked sync.Once // see warnUntracked
+	lastID    atomic.Int64
+	running   sync.WaitGroup // sessions, refusals, and snapshots that clients asked for
 
 	mu        sync.Mutex // guards what follows
 	listeners map[net.Listener]bool

@@ -29,14 +29,13 @@ type Sources struct {
 	ACLLog   *stats.ACLLog
 	Usage    *budget.Budget
 
-	Version, RunID, RedisAddr, ClassicAddr string
-	Redirect                               bool // followers answer MOVED
+	Version, RedisVersion, RunID, RedisAddr, ClassicAddr string
+	Redirect                                             bool // followers answer MOVED
 
-	RedisVersion func() string
-	MaxClients   func() int
-	Clients      *client.Registry
-	Returned     func() uint64 // popped elements that were not delivered
-	HoldsJobs    func() bool   // blocking pops wait for space
+	MaxClients func() int
+	Clients    *client.Registry
+	Returned   func() uint64 // popped elements that were not delivered
+	HoldsJobs  func() bool   // blocking pops wait for space
 }
 
 // A Reporter may be used by many goroutines.

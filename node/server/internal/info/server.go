@@ -30,7 +30,7 @@ func writeServer(r *report) {
 	polls := cmp.Or(map[string]string{"linux": "epoll", "windows": "iocp"}[runtime.GOOS], "kqueue")
 	commit := readBuild()
 	program, _ := os.Executable()
-	r.line("redis_version", r.RedisVersion())
+	r.line("redis_version", r.RedisVersion)
 	r.line("trivet_version", r.Version)
 	r.line("redis_git_sha1", commit.revision)
 	r.line("redis_git_dirty", truth(commit.dirty))
@@ -165,6 +165,6 @@ func (s *Reporter) lolwut(args [][]byte) resp.Value {
 	for _, leg := range []string{"|", "|", "^"} {
 		b.WriteString("   " + leg + strings.Repeat("     "+leg, int(feet)-1) + "\n")
 	}
-	b.WriteString("\nRedis ver. " + s.RedisVersion() + ", trivet " + s.Version + "\n")
+	b.WriteString("\nRedis ver. " + s.RedisVersion + ", trivet " + s.Version + "\n")
 	return resp.Text(b.String())
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/node/internal/backend"
+	"github.com/trivetdb/trivet/node/server/internal/client"
 )
 
 // A smallDisk is a node with 24 MB of free disk space.
@@ -23,7 +24,7 @@ func (smallDisk) Status() backend.Status {
 
 // TestRestoreThatDoesNotFit ends a restore before its file fills the node's disk.
 func TestRestoreThatDoesNotFit(t *testing.T) {
-	s := (&Service{Backend: smallDisk{dir: t.TempDir()}}).NewSession(t.Context(), nil)
+	s := (&Service{Backend: smallDisk{dir: t.TempDir()}}).NewSession(&client.Conn{Ctx: t.Context()}, nil)
 	defer s.Close()
 	part := "DATA " + strings.Repeat("x", restoreStep)
 	for i, step := range []struct{ words, want string }{

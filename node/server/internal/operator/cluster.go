@@ -12,6 +12,7 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/node/internal/backend"
+	"github.com/trivetdb/trivet/node/server/internal/client"
 	"github.com/trivetdb/trivet/node/server/internal/reply"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -69,7 +70,7 @@ type shardCommand func(s *Session, nodes []backend.Member, args [][]byte) resp.V
 // only asks what kind of server this is uses INFO or CLUSTER INFO, and may not understand MOVED.
 func topology(command shardCommand) func(*Session, [][]byte) resp.Value {
 	return withShard(func(s *Session, nodes []backend.Member, args [][]byte) resp.Value {
-		s.conn.MarkLeaderAware()
+		s.client.Set(func(who *client.Identity) { who.LeaderAware = true })
 		return command(s, nodes, args)
 	})
 }

@@ -59,7 +59,7 @@ func (s *Session) warnOtherGroup(asked []byte, own string) {
 	group := string(reply.Shown(asked, reply.MaxShown))
 	if s.otherGroups.due(group, time.Now()) {
 		s.Log.Warn("a Sentinel client asked for another group; if it is meant for this cluster, give it this cluster's name, or change that with CONFIG SET sentinel-name",
-			"group", group, "name", own, "client", s.conn.RemoteAddr())
+			"group", group, "name", own, "client", s.client.Net.RemoteAddr())
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/internal/backend"
 	"github.com/trivetdb/trivet/node/internal/pressure"
+	"github.com/trivetdb/trivet/node/server/internal/client"
 	"github.com/trivetdb/trivet/node/server/internal/counters"
 	"github.com/trivetdb/trivet/node/server/internal/reply"
 	"github.com/trivetdb/trivet/resp"
@@ -32,7 +33,7 @@ type Service struct {
 	otherGroups groupWarnings
 }
 
-// A Conn is a client's connection, during one of its commands.
+// A Conn is what a client's session does for one of its commands.
 type Conn interface {
 	// Read answers a read in the client's database.
 	Read(c *fsm.Command, args [][]byte) (resp.Value, error)
@@ -46,29 +47,25 @@ type Conn interface {
 	Fail(err error)
 	// Settle waits a short time until the node has caught up with the leader once, and reports whether it has.
 	Settle() bool
-	// MarkLeaderAware records that the client was told which node leads, as Cluster clients ask to be.
-	MarkLeaderAware()
-	// Quit closes the connection after this command.
-	Quit()
 	// CanDetach reports whether the connection is a socket that nothing is pushed to.
 	CanDetach() bool
 	// Detach sends all pending replies, and returns the socket. Args are those of the command.
 	Detach(args [][]byte) (net.Conn, error)
-	RemoteAddr() net.Addr
 }
 
 // A Session has what the commands remember of one client. Only that client's goroutine may use it.
 type Session struct {
 	*Service
 	ctx      context.Context // ends with the connection
+	client   *client.Conn
 	conn     Conn
 	incoming *incoming            // a backup that the client sends; nil for none
 	sync     *backend.SyncRequest // what REPLCONF has said; nil for nothing
 }
 
 // NewSession returns a session, which must be closed.
-func (s *Service) NewSession(ctx context.Context, conn Conn) *Session {
-	return &Session{Service: s, ctx: ctx, conn: conn}
+func (s *Service) NewSession(c *client.Conn, conn Conn) *Session {
+	return &Session{Service: s, ctx: c.Ctx, client: c, conn: conn}
 }
 
 func (s *Session) fail(err error) resp.Value {

@@ -48,9 +48,9 @@ func shutdown(s *Session, args [][]byte) resp.Value {
 			return errShutdown
 		}
 	}
-	s.Log.Info("a client asked this node to stop", "client", s.conn.RemoteAddr())
+	s.Log.Info("a client asked this node to stop", "client", s.client.Net.RemoteAddr())
 	s.Backend.Stop()
-	s.conn.Quit()
+	s.client.End.Quit = true
 	return reply.None
 }
 
