@@ -1,7 +1,9 @@
 package server
 
 import (
+	"errors"
 	"io"
+	"net"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -55,11 +57,16 @@ func TestConnectionsGetWhatTheHeapLeaves(t *testing.T) {
 // A request's memory is not given to the next in line while its write waits for the log.
 func TestWritesKeepTheirMemory(t *testing.T) {
 	withTightMemory(t, func(t *testing.T, f *fixture) {
-		slowLog := make(chan struct{})
-		defer close(slowLog)
-		f.node.set(func() { f.node.hold = slowLog })
-		go io.WriteString(f.patientClient(), encoded("LPUSH", "q", job[:maxGroupBytes/2])+"LPUSH q small\r\n")
-		if synctest.Wait(); f.usage.Bytes() < maxGroupBytes/2 {
+		const size = maxGroupBytes / 2 // so it is not submitted yet
+		near, far := net.Pipe()
+		s := newSession(f.Server, near, false)
+		defer s.release()
+		s.grants.Admit()
+		go io.WriteString(far, encoded("LPUSH", "q", job[:size]))
+		if err := errors.Join(s.nextCommand(), s.passed()); err != nil {
+			t.Fatal(err)
+		}
+		if s.memory.Request() > 0 || f.usage.Bytes() < size {
 			t.Errorf("%d bytes are counted", f.usage.Bytes())
 		}
 	})
