@@ -3,7 +3,6 @@ package fsm
 import (
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
-	"github.com/trivetdb/trivet/fsm/internal/quota"
 )
 
 // A Fullness says for which reasons the next entry would refuse a producer's command, whatever its queue.
@@ -26,6 +25,3 @@ func (s *State) Fullness() Fullness {
 
 // OverLimit returns keys of the last few queues that have refused a producer. It is not replicated.
 func (s *State) OverLimit() []keyspace.Key { return s.store.OverLimit.Keys() }
-
-// A QueueUsage is what waits in a queue that has a limit, as QUEUE LIMIT reports it.
-type QueueUsage = quota.Usage

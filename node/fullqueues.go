@@ -47,11 +47,8 @@ func (f *fullQueues) search() (full []server.FullQueue) {
 			refused = append(refused, queues.KeyOf{DB: k.DB, Key: k.Name})
 		}
 	})
-	err := queues.EachLimited(ctx, f.state.open(), refused, func(q queues.Limited) bool {
-		u := fsm.QueueUsage{Limit: fsm.QueueLimit{Jobs: q.MaxJobs, Bytes: q.MaxBytes}, Jobs: q.Jobs, Bytes: q.Bytes}
-		if u.Full() {
-			full = append(full, server.FullQueue{DB: q.DB, Name: q.Name})
-		}
+	err := queues.EachFull(ctx, f.state.open(), refused, func(q *queues.Queue) bool {
+		full = append(full, server.FullQueue{DB: q.DB, Name: q.Name})
 		return len(full) < maxFullQueues
 	})
 	if err != nil && !f.state.stopping.Load() {

@@ -28,7 +28,7 @@ const (
 var basics = []string{"node/internal/codec", "node/internal/cold", "node/internal/consensus", "node/internal/consensus/...", "node/internal/peer", "node/internal/pressure", "node/internal/task", "node/internal/backend", "node/internal/store", "node/internal/tick"}
 
 // jobBasics are what the parts of node/queues share.
-var jobBasics = []string{jobs + "message", jobs + "model", jobs + "payload", jobs + "pickle", jobs + "place", jobs + "wire", "fsm/spec", "resp"}
+var jobBasics = []string{jobs + "message", jobs + "model", jobs + "payload", jobs + "pickle", jobs + "place", jobs + "wire", "fsm/layout", "fsm/spec", "resp"}
 
 // arrows say what the packages may import of this module. A pattern that ends
 // with /... means what lies below.
@@ -39,7 +39,7 @@ var arrows = append(machineArrows, []arrow{
 	{[]string{cli + "input"}, []string{"node/textfile"}},
 	{[]string{cli + "backupstore"}, []string{cli + "input", "node/backup", "node/textfile", cli + "usage"}},
 	{[]string{cli + "admin"}, []string{cli + "input", "node/textfile", cli + "display", cli + "usage", "fsm/acl", "fsm/spec", "node/backup", "node/server", "resp"}},
-	{[]string{cli + "archive"}, []string{cli + "admin", cli + "backupstore", cli + "display", cli + "input", cli + "usage", "fsm", "node/backup", "resp"}},
+	{[]string{cli + "archive"}, []string{"node/queues/layouts", cli + "admin", cli + "backupstore", cli + "display", cli + "input", cli + "usage", "fsm", "node/backup", "resp"}},
 	{[]string{cli + "jobs"}, []string{cli + "admin", cli + "change", cli + "display", "fsm", "fsm/glob", "node/queues", "node/server"}},
 	{[]string{cli + "bench", cli + "doctor"}, []string{cli + "admin", cli + "change", cli + "display", "node/queues", "node/server"}},
 	{[]string{cli + "move"}, []string{cli + "admin", cli + "change", cli + "display", cli + "input", "cmd/trivet/internal/ingest", "fsm", "fsm/acl", "fsm/spec", "node/backup", "node/server"}},

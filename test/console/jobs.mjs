@@ -330,6 +330,7 @@ test('a limit is set and removed', async () => {
   for (const [jobs, outcome] of [['1', '100 % of 1 job'], ['', 'none']]) {
     await button('Limit').click()
     await page.getByRole('dialog').getByLabel('Waiting jobs').fill(jobs)
+    await see('This limits only this bullmq queue in database 0.')
     await atBothWidths('limit')
     await confirm('Limit bull:shop', 'Set limit', `Limit: ${outcome}.`)
     if (jobs) await see('at limit')

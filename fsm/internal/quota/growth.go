@@ -73,10 +73,3 @@ func (u Usage) Refusal() resp.Value {
 	}
 	return spec.ErrorID("queue-full").Reply(strconv.QuoteToASCII(u.Name), limit)
 }
-
-// Full reports whether a producer's next job would be refused, if it is as large as the average one that waits.
-func (u Usage) Full() bool {
-	u.Bytes += u.Bytes / max(u.Jobs, 1)
-	u.Jobs++
-	return u.Refusal().IsError()
-}

@@ -18,7 +18,7 @@ var madeUp = (&layout.Set{Queues: []layout.Queue{
 	{Name: "$1.log", Keys: []string{"$1.log"}, Auxiliary: true},
 	{Name: "$1", Keys: []string{"ant/$1/now", "ant/$1/soon"}, Data: "ant/$1/job/$id"},
 	{Name: "$1:$2", Keys: []string{"$1+bee+$2"}, If: []layout.Condition{{Key: "$1+bees", Member: "$2"}}},
-	{Name: "$1", Keys: []string{"$1"}, Separators: []string{"~", "~~"}, If: []layout.Condition{{Key: "separators", Member: "$1$s"}}},
+	{Name: "$1", Keys: []string{"$1"}, Separators: []string{"~", "~~"}, If: []layout.Condition{{Key: "separators", Member: "$1/$s"}}},
 }}).String()
 
 func machine(t *testing.T, limits string) *fsmtest.Machine {
@@ -41,7 +41,7 @@ func TestAgainstModel(t *testing.T) {
 	}
 	m := machine(t, fmt.Sprintf("ant/*=20 mail=8 free=0 cat=12 a+bee+b:*=16 %s=5 %s=3", layout.LimitName(1, "ant/mail/now"), layout.LimitName(0, "a *")))
 	m.Do(0, "SADD", "a+bee+b+bees", "low")
-	m.Do(0, "SADD", "separators", "cat~~")
+	m.Do(0, "SADD", "separators", "cat/~~")
 	random, counts, refusals := rand.New(rand.NewPCG(1, 2)), make([]int, len(queues)), 0
 	for step := range 3000 {
 		i, n := random.IntN(len(queues)), 1+random.IntN(4)

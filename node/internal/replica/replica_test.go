@@ -50,7 +50,7 @@ func startSolo(t *testing.T, m *virtual.Machine, snapshotBytes int64) *solo {
 			HasClients: func() bool { return true }, Quarantined: s.quarantined.Load, Restart: func(why error, _ func() error) { t.Error(why) },
 		},
 		Tasks: bed.Tasks, Clock: clock.New(time.Now, bed.Log), Events: soloEvents{noEvents{func(err error) { t.Error(err) }}, s},
-		Timing: timing, SnapshotBytes: snapshotBytes, DiskFull: func() bool { return false },
+		Timing: timing, SnapshotBytes: snapshotBytes, DiskFull: func() bool { return false }, KeyLayouts: "{}",
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -85,6 +85,23 @@ func TestTwoReplicas(t *testing.T) {
 			if err != nil || v.Str != name {
 				t.Errorf("%s: got %q, %v", name, v.Str, err)
 			}
+		}
+	})
+}
+
+// Limits and eviction would lack the layouts for a moment if they came after the level.
+func TestLayoutsComeWithLevel(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *virtual.World) {
+		s := startSolo(t, w.Machine("a"), 1<<20)
+		for _, level := range []uint64{fsm.FeatureKeyLayouts.Level() - 1, fsm.FeatureKeyLayouts.Level()} {
+			if err := s.RaiseLevel(t.Context(), level); err != nil {
+				t.Fatal(err)
+			}
+			s.View(func(state *fsm.State) {
+				if _, set := state.Settings().Get(fsm.KeyLayouts); state.Level() != level || set != fsm.FeatureKeyLayouts.On(level) {
+					t.Errorf("after a raise to %d, the level is %d, and the layouts are set: %v", level, state.Level(), set)
+				}
+			})
 		}
 	})
 }

@@ -3,13 +3,14 @@
 package layouts
 
 import (
+	"regexp"
 	"slices"
 
 	"github.com/trivetdb/trivet/fsm/layout"
 )
 
 // CelerySeparators may stand between the name of a Celery queue and a priority. The first is the default of the option sep.
-var CelerySeparators = []string{"\x06\x16", ":", "::", "|", "/", "#", ";", ",", ".", "_", "__", "-"}
+var CelerySeparators = []string{"\x06\x16", ":", "::", "-", "--", "_", "__", ".", "..", "|", "||", "/", "//", "#", "##", ";", ";;", ",", ",,"}
 
 // All returns the layouts of all libraries. The queues have the names and first keys that package queues shows.
 func All() *layout.Set {
@@ -79,9 +80,15 @@ func celery() []layout.Queue {
 		}}
 	}
 	all := []layout.Queue{bound("", "$1")}
-	for _, end := range ":}_-." { // of a global_keyprefix
+	for _, end := range ":}_-./|" { // of a global_keyprefix
 		all = append(all, bound("$1"+string(end), "$2"))
 	}
 	// The hash is that of dramatiq with a namespace.
 	return append(all, layout.Queue{Name: "$1", Keys: []string{"$1"}, Separators: CelerySeparators[:1], Hash: "$1.msgs"})
 }
+
+// deletedWithJob matches BullMQ's log, Celery's chord, RQ's results and asynq's aggregation.
+var deletedWithJob = regexp.MustCompile(`:logs$|celery-taskset-meta-|^rq:results:|^asynq:.*\}:g:.*:[[:xdigit:]-]{36}$`)
+
+// DeletedWithJob reports whether a library deletes a key, however large, when a job ends.
+func DeletedWithJob(key string) bool { return deletedWithJob.MatchString(key) }

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/trivetdb/trivet/node/queues/layouts"
 )
 
 // An Event is a flush, a purge or the start of a gap.
@@ -50,8 +52,12 @@ func (a *Archive) missingAfter(last file) string {
 	return "nothing later is archived"
 }
 
-// routine matches the keys that libraries delete with a job: BullMQ's log, Celery's chord, RQ's results and asynq's aggregation.
-var routine = regexp.MustCompile(`elements.*(:logs$|celery-taskset-meta-|: rq:results:|: asynq:.*\}:g:.*:[[:xdigit:]-]{36}$)`)
+// isRoutine reports whether an event is the deletion of a key that a library deletes with a job.
+func isRoutine(e *Event) bool {
+	_, rest, _ := strings.Cut(e.Text, "elements")
+	_, key, found := strings.Cut(rest, ": ")
+	return found && layouts.DeletedWithJob(key)
+}
 
 // varying matches what differs between the batches of one purge: counts and IDs.
 var varying = regexp.MustCompile(`(once: .*:)[^:]*$|[[:xdigit:]-]*\d[[:xdigit:]-]*`)
@@ -61,7 +67,7 @@ type eventFilter struct{ last map[string]time.Time }
 
 func (f *eventFilter) admit(e *Event) bool {
 	const maxKinds = 10_000
-	if e.identify(); e.Flush || routine.MatchString(e.Text) {
+	if e.identify(); e.Flush || isRoutine(e) {
 		return e.Flush
 	}
 	if f.last == nil || len(f.last) > maxKinds {

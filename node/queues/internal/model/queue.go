@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/trivetdb/trivet/fsm/layout"
 	"github.com/trivetdb/trivet/node/queues/internal/place"
 	"github.com/trivetdb/trivet/node/queues/internal/wire"
 )
@@ -39,6 +40,8 @@ type Queue struct {
 	Paused  *bool  `json:"paused"`
 	Workers *int64 `json:"workers"`
 	Limit   *Limit `json:"limit,omitempty"`
+	// LimitName is what the setting queue-limits calls this queue alone.
+	LimitName string `json:"limit_name,omitempty"`
 
 	States    []State            `json:"states"`    // whose jobs can be listed
 	Actions   map[State][]Action `json:"actions"`   // that the jobs of each state allow
@@ -112,12 +115,14 @@ type Limit struct {
 	MaxBytes int64  `json:"max_bytes"`
 	// Used is the larger of the two fractions that the queue has reached. Workers can take it beyond 1.
 	Used float64 `json:"used"`
+	Full bool    `json:"-"` // another job of the average size would exceed it
 }
 
 // NearLimit is the Limit.Used from which the metrics prefer a queue.
 const NearLimit = 0.75
 
 func (q *Queue) MeasureLimit(c *wire.Client) error {
+	q.LimitName = layout.LimitName(q.DB, q.Key)
 	if c.Unlimited {
 		return nil
 	}
@@ -131,10 +136,12 @@ func (q *Queue) MeasureLimit(c *wire.Client) error {
 		return nil
 	}
 	l := &Limit{Pattern: wire.Text(fields["pattern"])}
+	jobs, _ := fields["jobs"].(int64)
 	for name, most := range map[string]*int64{"jobs": &l.MaxJobs, "bytes": &l.MaxBytes} {
 		if *most, _ = fields["max-"+name].(int64); *most > 0 {
 			used, _ := fields[name].(int64)
 			l.Used = max(l.Used, float64(used)/float64(*most))
+			l.Full = l.Full || used+used/max(jobs, 1) > *most
 		}
 	}
 	q.Limit = l

@@ -31,7 +31,7 @@ var settingDocs = map[string]struct{ flag, values, about string }{
 	"notify-keyspace-events":     {values: "Redis's letters", about: "Which keyspace events are published"},
 	"protected-mode":             {flag: "--protected-mode", values: "`yes`, `no`", about: "Whether only [local clients](security.md) are accepted while there is no password"},
 	fsm.SentinelName:             {values: "One word", about: "The group's name for [Sentinel clients](clients.md#sentinel), instead of `mymaster`"},
-	fsm.QueueLimits:              {flag: "--queue-limits", values: "`QUEUE=JOBS` or `QUEUE=JOBS/SIZE`, up to 256. After a first word `+`, the others stay, and `QUEUE=` removes one", about: "The [limits of queues](queues.md#limits)"},
+	fsm.QueueLimits:              {flag: "--queue-limits", values: "`QUEUE=JOBS` or `QUEUE=JOBS/SIZE`, up to 256. QUEUE is a pattern, or `@DB/KEY` for one queue. After a first word `+`, the others stay, and `QUEUE=` removes one", about: "The [limits of queues](queues.md#limits)"},
 	fsm.SentinelSaved:            {values: "Text", about: "What a cutover keeps of the sentinels' configuration"},
 	"slowlog-log-slower-than":    {about: "Microseconds from which SLOWLOG records a command; -1 for none"},
 	"slowlog-max-len":            {about: "Entries in each node's SLOWLOG"},

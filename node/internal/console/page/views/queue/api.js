@@ -17,6 +17,7 @@ import { request } from '../../api.js'
  * @property {string} [read_only] Why the queue has no actions.
  * @property {string} [denied] Why the user may not run its actions.
  * @property {{pattern: string, max_jobs: number, max_bytes: number, used: number}} [limit]
+ * @property {string} [limit_name] What a limit for this queue alone is called.
  * @property {boolean} editable
  * @property {boolean} schedules
  * @property {boolean} pausable

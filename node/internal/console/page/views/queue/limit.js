@@ -13,20 +13,26 @@ export function limitText({ limit }) {
   return `${Math.round(100 * limit.used)} % of ${parts.filter(Boolean).join(' or ')}`
 }
 
+/** @param {Queue} queue */
+function inherited({ limit, limit_name }) {
+  return limit && limit.pattern !== limit_name ? ` Without one, the pattern “${limit.pattern}” applies.` : ''
+}
+
 /**
  * @param {Queue} queue
  * @returns {import('../../action.js').Action}
  */
 export const limitAction = queue => ({
   title: `Limit ${queue.name}`, verb: 'Set limit',
-  text: 'At the limit, producers get an error; those on a worker’s host may exceed it somewhat. Workers go on, and no job is dropped. 0 means any amount. Leave both fields empty to remove the queue’s own limit.',
+  text: `This limits only this ${queue.library} queue in database ${queue.db}. At the limit, producers get an error. Workers go on, and no job is dropped. ` +
+    'A client that shares a worker’s address is slowed down instead of refused, unless worker-users is set. ' +
+    `0 means any amount. Leave both fields empty to remove the queue’s own limit.${inherited(queue)}`,
   fields: [
     { label: 'Waiting jobs', name: 'jobs', required: false, inputmode: 'numeric', pattern: '[0-9]*', value: queue.limit?.max_jobs || '' },
     { label: 'Their size, such as 500mb', name: 'size', required: false, value: queue.limit?.max_bytes || '' },
   ],
   async run({ jobs, size }) {
-    const pattern = queue.name.replace(/[\s*[\\=]/g, '?')
-    await one('CONFIG', 'SET', 'queue-limits', `+ ${pattern}=${jobs || size ? `${jobs || 0}/${size.replace(/\s/g, '') || 0}` : ''}`)
+    await one('CONFIG', 'SET', 'queue-limits', `+ ${queue.limit_name}=${jobs || size ? `${jobs || 0}/${size.replace(/\s/g, '') || 0}` : ''}`)
     return `Limit: ${limitText(await getQueue({ id: queue.id }))}.`
   },
 })
