@@ -220,8 +220,8 @@ func measureFlow(q *Queue, c *wire.Client, busy map[string]int64) {
 // oldest returns the age of the first waiting job in seconds. Scalers such as KEDA fail on null,
 // so there is always a number.
 func oldest(q *Queue, c *wire.Client, observed *float64) float64 {
-	if jobs, err := q.First(c, Waiting, 1); err == nil && len(jobs) == 1 && jobs[0].At > 0 {
-		if age := float64(time.Now().UnixMilli())/1000 - jobs[0].At; age > -1 || observed == nil || !removesTaken(q, c) { // or it was promoted early
+	if at := q.NextAt(c); at > 0 {
+		if age := float64(time.Now().UnixMilli())/1000 - at; age > -1 || observed == nil || !removesTaken(q, c) { // or it was promoted early
 			return max(age, 0)
 		}
 	}

@@ -211,9 +211,9 @@ func (c conformance) act(q queues.Queue, state queues.State, action queues.Actio
 	if len(q.Actions[state]) == 0 {
 		return
 	}
-	jobs, err := q.Jobs(c.Context(), c.conn.Do, state, 1)
+	page, err := q.Page(c.Context(), c.conn, queues.Query{State: state, Count: 1})
 	c.must(err)
-	for _, r := range []queues.Request{{Action: queues.Delete, State: state, IDs: []string{jobs[0].ID}}, {Action: action, State: state, All: true}} {
+	for _, r := range []queues.Request{{Action: queues.Delete, State: state, IDs: []string{page.Jobs[0].ID}}, {Action: action, State: state, All: true}} {
 		plan, err := queues.NewPlan(c.Context(), c.conn, &q, r)
 		c.must(err)
 		progress, err := plan.Step(c.Context(), c.conn)
@@ -253,9 +253,9 @@ func (c conformance) follow(want endedJob) {
 		}
 	}
 	if slices.Contains(q.States, j.State) {
-		all, err := q.Jobs(c.Context(), c.conn.Do, j.State, 100)
-		if c.must(err); !slices.ContainsFunc(all, func(other queues.Job) bool { return other.ID == j.ID }) {
-			c.Errorf("%s is not among the %d %s jobs", j.ID, len(all), j.State)
+		page, err := q.Page(c.Context(), c.conn, queues.Query{State: j.State, Count: 100})
+		if c.must(err); !slices.ContainsFunc(page.Jobs, func(other queues.Job) bool { return other.ID == j.ID }) {
+			c.Errorf("%s is not among the %d %s jobs", j.ID, len(page.Jobs), j.State)
 		}
 	}
 	if want.Edit != nil {

@@ -41,7 +41,8 @@ func TestQueues(t *testing.T) {
 			}
 			s.produce("JOBS=40")
 			q := seen(t, do, l, "jobs wait", func(q queues.Queue) bool { return q.Waiting != nil && *q.Waiting >= 1 || l.name == "saq" })
-			jobs, err := q.Jobs(t.Context(), do, queues.Waiting, 3)
+			page, err := q.Page(t.Context(), queues.Conn{Do: do}, queues.Query{State: queues.Waiting, Count: 3})
+			jobs := page.Jobs
 			if err != nil || l.name != "saq" && len(jobs) == 0 {
 				t.Fatalf("%d jobs, %v", len(jobs), err)
 			}

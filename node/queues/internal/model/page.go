@@ -158,31 +158,15 @@ func (q *Queue) scan(w *place.Walker, s State, batch int, accept func(place.Elem
 	return at.Cursor(), scanned, nil
 }
 
-// Jobs returns the first n jobs of a queue that a Finder has found, in the order of [Page].
-func (q *Queue) Jobs(ctx context.Context, do wire.Do, s State, n int) ([]Job, error) {
-	c := q.Open(ctx, wire.Conn{Do: do})
-	defer c.Leave()
-	return q.First(c, s, n)
-}
-
-func (q *Queue) First(c *wire.Client, s State, n int) ([]Job, error) {
-	w, all := place.Walker{C: c, Place: q.Places[s]}, []Job{}
-	for len(all) < n {
-		found, err := w.Next(n - len(all))
-		if err != nil || len(found) == 0 {
-			return all, err
-		}
-		jobs, err := q.DecodeAll(c, s, found, false)
-		if err != nil {
-			return nil, err
-		}
-		for i, j := range jobs {
-			if Belongs(found[i], &j, s) {
-				all = append(all, j)
-			}
-		}
+// NextAt returns the time of the first waiting job, or 0 if that is not known.
+func (q *Queue) NextAt(c *wire.Client) float64 {
+	w := place.Walker{C: c, Place: q.Places[Waiting]}
+	found, _ := w.Next(1) // it may be too large, or hidden
+	jobs, _ := q.DecodeAll(c, Waiting, found, false)
+	if len(jobs) == 0 {
+		return 0
 	}
-	return all, nil
+	return jobs[0].At
 }
 
 // Shares reports whether a queue's jobs of a state are among those of other queues, and can be told from them.
