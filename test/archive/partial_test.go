@@ -63,7 +63,7 @@ func TestChordsForgetPartsThatRunAgain(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, 1)
 	const chord, id = "celery-taskset-meta-g", "3f2b8c1e-7a4d-4e0b-9c55-0d6a1b2c3d4e"
-	s.do("LPUSH huey.redis.a \x8c$"+id+"\x94M\x00\x02M\x01\x01h\x02(", "SADD _kombu.binding.celery celery\x06\x16\x06\x16celery",
+	s.do("LPUSH huey.redis.a \x80\x05\x8c$"+id+"\x94M\x00\x02M\x01\x01h\x02(", "SADD _kombu.binding.celery celery\x06\x16\x06\x16celery",
 		`LPUSH celery {"headers":{"id":"t","group":"g","group_index":1}}`, "SELECT 1", "SET "+chord+".s 3")
 	file := s.backup()
 	s.do("FLUSHALL", "HSET huey.results.a chord:"+id+":257 x", "HSET huey.counters.a chord:"+id+" 1",

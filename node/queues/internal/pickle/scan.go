@@ -83,6 +83,11 @@ func Tokens(data string) iter.Seq[any] {
 			switch {
 			case op == 0x80, op == 0x95, op == 0x94, op == 'q', op == 'r': // PROTO, FRAME, MEMOIZE, BINPUT, LONG_BINPUT
 				continue
+			case op == 'c': // GLOBAL counts as the three instructions that later protocols have for it
+				module, name, _ := strings.Cut(strings.TrimSpace(arg), "\n")
+				if !yield(module) || !yield(name) {
+					return
+				}
 			case op == 'h', op == 'j': // BINGET, LONG_BINGET
 				token = Ref(unsigned(arg))
 			case token == nil && counted[op] > 0:

@@ -172,25 +172,10 @@ func hueyHead(task string) (id, name string, eta time.Time) {
 // by default. So either the score or the eta is right.
 func hueyDue(e place.Element) float64 {
 	const widestZone = 14 * 3600
-	if f := hueyMessage(e.Text); f != nil {
-		if eta, ok := pythonTime(f[2]); ok {
-			return max(e.At, float64(eta.Unix()))
-		}
-	} else if _, _, eta := hueyHead(e.Text); !eta.IsZero() {
+	if _, _, eta := hueyHead(e.Text); !eta.IsZero() {
 		return max(e.At, float64(eta.Unix()))
 	}
 	return e.At + widestZone
-}
-
-// pythonTime reads an unpickled datetime as UTC, to the second.
-func pythonTime(v any) (time.Time, bool) {
-	call, _ := v.(map[string]any)
-	args := wire.Texts(call["datetime.datetime"])
-	if len(args) == 0 {
-		return time.Time{}, false
-	}
-	t, err := time.Parse(time.DateTime, args[0])
-	return t.Truncate(time.Second), err == nil
 }
 
 // hueyKind returns the type of key that a queue's consumers read: "list", "zset" with priorities, or "none" if nothing tells.
