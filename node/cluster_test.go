@@ -25,8 +25,8 @@ import (
 	"github.com/trivetdb/trivet/node/internal/replica"
 	"github.com/trivetdb/trivet/node/internal/sim/virtual"
 	processes "github.com/trivetdb/trivet/test/cluster"
+	"github.com/trivetdb/trivet/test/pipenet"
 	"github.com/trivetdb/trivet/test/random"
-	"github.com/trivetdb/trivet/transport"
 )
 
 func init() {
@@ -49,7 +49,7 @@ const testSecret = "what all nodes of a test know"
 type cluster struct {
 	t       testing.TB
 	world   *virtual.World // nil on real time
-	net     *transport.Memory
+	net     *pipenet.Network
 	members []*member
 }
 
@@ -66,7 +66,7 @@ type member struct {
 
 // newCluster returns n nodes, a, b, c and so on, that do not run yet.
 func newCluster(t testing.TB, n int, change func(*Config)) *cluster {
-	c := &cluster{t: t, world: worldOf(t), net: transport.NewMemory()}
+	c := &cluster{t: t, world: worldOf(t), net: pipenet.New()}
 	for range n {
 		c.add(func(conf *Config) {
 			conf.BootstrapExpect = n

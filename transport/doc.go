@@ -1,7 +1,7 @@
 // Package transport connects the nodes of a cluster. It moves bytes and does not know what
 // they mean. DESIGN.md has the reasons.
 //
-// A [Network] makes connections: [TCP] in production, [Memory] in tests. A [Mux] owns the one
+// A [Network] makes connections: [TCP] in production, test/pipenet in tests. A [Mux] owns the one
 // port for peers. The first byte of a connection tells whether it is a raft stream, which raft
 // gets untouched, or carries calls, which the mux serves. A [Link] makes calls to one peer, many
 // at a time on one connection.

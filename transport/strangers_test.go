@@ -8,13 +8,15 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/trivetdb/trivet/test/pipenet"
 )
 
 // TestStrangers has a host open many connections that never say a word. Peers get
 // in meanwhile, from there as from elsewhere, and the strangers take little.
 func TestStrangers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := NewMemory()
+		m := pipenet.New()
 		s := listenAsIs(t, m.Host("a"), "a:1", Options{Secrets: knowing(ourSecret), MaxStrangers: 20})
 		s.Serve(echo)
 		ctx := context.Background()

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/test/certs"
+	"github.com/trivetdb/trivet/test/pipenet"
 	"github.com/trivetdb/trivet/test/random"
 )
 
@@ -224,7 +225,7 @@ func TestPodNames(t *testing.T) {
 // shake connects a client with a server, and returns what either has against it.
 func shake(t *testing.T, server, client *tls.Config) error {
 	t.Helper()
-	near, far := pair(t, NewMemory())
+	near, far := pair(t, pipenet.New())
 	served := make(chan error, 1)
 	go func() {
 		session := tls.Server(far, server)

@@ -12,6 +12,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/trivetdb/trivet/test/pipenet"
 )
 
 // A field is one of the networks that tests run on.
@@ -25,7 +27,7 @@ type field struct {
 var fields = []field{
 	{"tcp", func() (Network, Network) { return TCP{}, TCP{} }, "127.0.0.1:0", "127.0.0.1:0"},
 	{"memory", func() (Network, Network) {
-		m := NewMemory()
+		m := pipenet.New()
 		return m.Host("a"), m.Host("b")
 	}, "a:0", "b:0"},
 }
@@ -241,7 +243,7 @@ func TestContext(t *testing.T) {
 }
 
 func TestTooLarge(t *testing.T) {
-	c := listen(t, NewMemory().Host("a"), "a:1", Options{})
+	c := listen(t, pipenet.New().Host("a"), "a:1", Options{})
 	_, err := c.Link("b:1").Call(guarded(t), make([]byte, MaxFrame+1))
 	wantErr(t, err, ErrNotSent)
 }
@@ -335,7 +337,7 @@ func TestCloseEndsHandlersAndCalls(t *testing.T) {
 }
 
 func TestOptions(t *testing.T) {
-	_, err := Listen(NewMemory().Host("a"), "a:1", Options{PingEvery: 2 * time.Second, DeadAfter: time.Second})
+	_, err := Listen(pipenet.New().Host("a"), "a:1", Options{PingEvery: 2 * time.Second, DeadAfter: time.Second})
 	if err == nil {
 		t.Fatal("took pings that are too rare")
 	}

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/resp"
+	"github.com/trivetdb/trivet/test/pipenet"
 	"github.com/trivetdb/trivet/test/random"
-	"github.com/trivetdb/trivet/transport"
 )
 
 // dispatch sends what dramatiq's broker does, from a process whose ID repeats a letter. The queue q:default never runs out.
@@ -62,7 +62,7 @@ func TestDramatiqPollsGetWhatFits(t *testing.T) {
 		return ids and redis.call('HMGET', 'q:default.DQ.msgs', unpack(ids)) or {}`
 	r := random.New(t)
 	synctest.Test(t, func(t *testing.T) {
-		network := transport.NewMemory()
+		network := pipenet.New()
 		n, jobs := fullNode{startOn(t, network.Host("node"), Options{Unprotected: true}), network}, 0
 		for _, size := range []int{10, 300_000, 1000} {
 			for range 50 + r.IntN(50) {

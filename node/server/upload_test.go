@@ -15,6 +15,7 @@ import (
 	"github.com/trivetdb/trivet/node/internal/spool"
 	"github.com/trivetdb/trivet/node/internal/vfs"
 	"github.com/trivetdb/trivet/resp"
+	"github.com/trivetdb/trivet/test/pipenet"
 	"github.com/trivetdb/trivet/test/random"
 	"github.com/trivetdb/trivet/transport"
 )
@@ -30,7 +31,7 @@ type spoolFixture struct {
 // withSpool is withTightMemory on a disk that can spare so many bytes. The test must leave the spool empty.
 func withSpool(t *testing.T, spare int64, test func(*testing.T, *spoolFixture)) {
 	synctest.Test(t, func(t *testing.T) {
-		network := transport.NewMemory()
+		network := pipenet.New()
 		f := &spoolFixture{dir: t.TempDir(), producers: network.Host("producers")}
 		f.fixture = startOn(t, network.Host("here"), Options{
 			ClientMemory: tightMemory, LargestWrite: func() (int, int) { return 16 * jobBytes, 16 * jobBytes },

@@ -12,6 +12,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/resp"
+	"github.com/trivetdb/trivet/test/pipenet"
 	"github.com/trivetdb/trivet/test/raw"
 	"github.com/trivetdb/trivet/transport"
 )
@@ -37,7 +38,7 @@ func start(t testing.TB, opts Options) *fixture {
 // costs nothing, and connect with f.dial.
 func startInMemory(t testing.TB, opts Options) *fixture {
 	t.Helper()
-	return startOn(t, transport.NewMemory().Host("here"), opts)
+	return startOn(t, pipenet.New().Host("here"), opts)
 }
 
 func startOn(t testing.TB, memory transport.Network, opts Options) *fixture {

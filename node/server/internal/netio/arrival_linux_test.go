@@ -30,7 +30,7 @@ func TestReplyToHalfClosedClientIsCorked(t *testing.T) {
 	conn, err := l.Accept()
 	check(err)
 	defer conn.Close()
-	o := NewOutput(Config{Conn: conn, Timeout: time.Minute, Bytes: new(atomic.Uint64), Writes: new(atomic.Uint64), Usage: new(Usage)})
+	o := NewOutput(Config{Conn: conn, Timeout: time.Minute, Bytes: new(atomic.Uint64), Writes: new(atomic.Uint64)})
 	sendCorked := func(number uint64) (corked int) {
 		o.Reply(resp.OK, resp.RESP2)
 		o.Mark([]uint64{number})

@@ -40,9 +40,8 @@ type Config struct {
 	Try     func([][]byte) (int, error) // writes what the kernel takes at once; nil where that is not possible
 	Timeout time.Duration               // for a client that neither reads nor sends
 	Abort   func()                      // ends the connection
-	Account *budget.Account             // counts what waits; default: that of Usage
-	Usage   *Usage
-	Unacked func() (int, error) // bytes that have not reached the client, if Conn is not a TCP socket
+	Account *budget.Account             // counts what waits; default: one without a limit
+	Unacked func() (int, error)         // bytes that have not reached the client, if Conn is not a TCP socket
 	// Untracked is called whenever the kernel cannot say what the client has acknowledged. Replies
 	// then count as delivered once they are written. It must not block, and may be nil.
 	Untracked func(error)
@@ -89,9 +88,6 @@ type Output struct {
 func NewOutput(c Config) *Output {
 	if c.Account == nil {
 		c.Account = budget.New(nil).NewAccount()
-		if c.Usage != nil && c.Usage.account != nil {
-			c.Account = c.Usage.account
-		}
 	}
 	o := &Output{Config: c}
 	o.kernel.init(o)

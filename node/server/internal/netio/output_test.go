@@ -18,7 +18,7 @@ import (
 func TestDrainWhileRelayed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sending, sent := make(chan bool), make(chan bool)
-		o := NewOutput(Config{Bytes: new(atomic.Uint64), Writes: new(atomic.Uint64), Usage: new(Usage)})
+		o := NewOutput(Config{Bytes: new(atomic.Uint64), Writes: new(atomic.Uint64)})
 		o.Try = func(bs [][]byte) (n int, err error) {
 			close(sending)
 			<-sent

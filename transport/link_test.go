@@ -1,23 +1,21 @@
 package transport
 
 import (
-	"bytes"
 	"context"
-	"errors"
 	"io"
 	"net"
-	"os"
-	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/trivetdb/trivet/test/pipenet"
 )
 
 // Tests here run in a bubble: time passes only when all wait, so the waits of
 // seconds cost nothing and the bounds are exact.
 
 // pair connects host b to host a.
-func pair(t *testing.T, m *Memory) (near, far net.Conn) {
+func pair(t *testing.T, m *pipenet.Network) (near, far net.Conn) {
 	t.Helper()
 	ln, err := m.Host("a").Listen("a:1")
 	if err != nil {
@@ -35,133 +33,11 @@ func pair(t *testing.T, m *Memory) (near, far net.Conn) {
 	return near, far
 }
 
-func TestMemoryStallAndHeal(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		m := NewMemory()
-		near, far := pair(t, m)
-		m.Partition("a", "b")
-		near.Write([]byte("hello"))
-		far.SetReadDeadline(time.Now().Add(time.Minute))
-		buf := make([]byte, 10)
-		if n, err := far.Read(buf); n != 0 || !errors.Is(err, os.ErrDeadlineExceeded) {
-			t.Fatalf("across the cut: %d, %v", n, err)
-		}
-		near.Close() // neither does the end pass
-		go func() {
-			time.Sleep(time.Minute)
-			m.Heal("b", "a") // either order
-		}()
-		far.SetReadDeadline(time.Time{})
-		start := time.Now()
-		got, err := io.ReadAll(far)
-		if string(got) != "hello" || err != nil || time.Since(start) != time.Minute {
-			t.Fatalf("after heal: %q, %v in %v", got, err, time.Since(start))
-		}
-		if _, err := far.Write([]byte("x")); !errors.Is(err, syscall.EPIPE) {
-			t.Fatalf("write to a closed peer: %v", err)
-		}
-	})
-}
-
-func TestMemoryDial(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		m := NewMemory()
-		b := m.Host("b")
-		if _, err := b.Dial(context.Background(), "a:1"); !errors.Is(err, syscall.ECONNREFUSED) {
-			t.Fatalf("nobody listens: %v", err)
-		}
-		pair(t, m)
-		m.Partition("a", "b")
-		start := time.Now()
-		_, err := b.Dial(context.Background(), "a:1")
-		var timeout net.Error
-		if !errors.As(err, &timeout) || !timeout.Timeout() || time.Since(start) != memoryDialTimeout {
-			t.Fatalf("across the cut: %v after %v", err, time.Since(start))
-		}
-		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-		defer cancel()
-		if _, err := b.Dial(ctx, "a:1"); !errors.Is(err, context.DeadlineExceeded) {
-			t.Fatalf("across the cut: %v", err)
-		}
-		time.AfterFunc(time.Second, m.HealAll)
-		conn, err := b.Dial(context.Background(), "a:1")
-		if err != nil {
-			t.Fatalf("healed while dialing: %v", err)
-		}
-		conn.Close()
-		if _, err := b.Listen("a:9"); err == nil {
-			t.Fatal("listened on another host's address")
-		}
-	})
-}
-
-func TestMemoryDelay(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		m := NewMemory()
-		near, far := pair(t, m)
-		m.Delay(50 * time.Millisecond)
-		start := time.Now()
-		near.Write([]byte("slow"))
-		m.Delay(0)
-		near.Write([]byte("fast")) // does not overtake
-		buf := make([]byte, 8)
-		if _, err := io.ReadFull(far, buf); err != nil || string(buf) != "slowfast" {
-			t.Fatalf("%q, %v", buf, err)
-		}
-		if d := time.Since(start); d != 50*time.Millisecond {
-			t.Fatalf("took %v", d)
-		}
-	})
-}
-
-func TestMemoryBackpressureAndDeadline(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		m := NewMemory()
-		near, far := pair(t, m)
-		big := bytes.Repeat([]byte("0123456789"), pipeSize/4)
-		near.SetWriteDeadline(time.Now().Add(time.Second))
-		n, err := near.Write(big)
-		if n != pipeSize || !errors.Is(err, os.ErrDeadlineExceeded) {
-			t.Fatalf("wrote %d, %v", n, err)
-		}
-		near.SetWriteDeadline(time.Time{})
-		go func() {
-			near.Write(big[n:])
-			near.Close()
-		}()
-		if got, err := io.ReadAll(far); err != nil || !bytes.Equal(got, big) {
-			t.Fatalf("read %d of %d, %v", len(got), len(big), err)
-		}
-	})
-}
-
-func TestMemoryKill(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		m := NewMemory()
-		near, far := pair(t, m)
-		m.Kill("a")
-		if _, err := near.Read(make([]byte, 1)); err != io.EOF {
-			t.Fatalf("peer of the dead: %v", err)
-		}
-		if _, err := far.Read(make([]byte, 1)); !errors.Is(err, net.ErrClosed) {
-			t.Fatalf("the dead: %v", err)
-		}
-		if _, err := m.Host("b").Dial(context.Background(), "a:1"); !errors.Is(err, syscall.ECONNREFUSED) {
-			t.Fatalf("dial the dead: %v", err)
-		}
-		ln, err := m.Host("a").Listen(":1")
-		if err != nil || ln.Addr().String() != "a:1" {
-			t.Fatalf("restart: %v", err)
-		}
-		ln.Close()
-	})
-}
-
 // TestPartitionedLink: a cut shorter than DeadAfter is a pause, a longer one
 // breaks the link, on both sides, and the next call dials anew.
 func TestPartitionedLink(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := NewMemory()
+		m := pipenet.New()
 		s := listenAsIs(t, m.Host("a"), "a:1", Options{})
 		c := listenAsIs(t, m.Host("b"), "b:1", Options{})
 		ended := make(chan time.Time, 1)
@@ -212,7 +88,7 @@ func TestPartitionedLink(t *testing.T) {
 // TestWithdraw: what waits behind a stalled write was never sent.
 func TestWithdraw(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := NewMemory()
+		m := pipenet.New()
 		s := listenAsIs(t, m.Host("a"), "a:1", Options{})
 		c := listenAsIs(t, m.Host("b"), "b:1", Options{})
 		s.Serve(echo)
@@ -228,7 +104,7 @@ func TestWithdraw(t *testing.T) {
 		}
 		short, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()
-		go call(2*pipeSize, context.Background(), big)
+		go call(2*pipenet.Size, context.Background(), big)
 		synctest.Wait()
 		go call(1, short, small)
 		go call(1, context.Background(), late)
@@ -241,7 +117,7 @@ func TestWithdraw(t *testing.T) {
 // TestServeLate: calls that come before the handler wait for it.
 func TestServeLate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := NewMemory()
+		m := pipenet.New()
 		s := listenAsIs(t, m.Host("a"), "a:1", Options{})
 		c := listenAsIs(t, m.Host("b"), "b:1", Options{})
 		time.AfterFunc(time.Second, func() { s.Serve(echo) })
@@ -254,7 +130,7 @@ func TestServeLate(t *testing.T) {
 // TestHelloTimeout: one who connects and says nothing is shown out.
 func TestHelloTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := NewMemory()
+		m := pipenet.New()
 		listenAsIs(t, m.Host("a"), "a:1", Options{})
 		conn, err := m.Host("b").Dial(context.Background(), "a:1")
 		if err != nil {

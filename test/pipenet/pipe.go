@@ -1,4 +1,4 @@
-package transport
+package pipenet
 
 import (
 	"io"
@@ -10,42 +10,42 @@ import (
 	"time"
 )
 
-// pipeSize is how many bytes may be in flight in one direction before the writer blocks, like
+// Size is how many bytes may be in flight in one direction before the writer blocks, like
 // the buffers of a socket.
-const pipeSize = 256 << 10
+const Size = 256 << 10
 
-// A memoryConn is one end of a connection within a [Memory].
-type memoryConn struct {
-	memory        *Memory
+// A conn is one end of a connection within a [Network].
+type conn struct {
+	network       *Network
 	in, out       *pipe
-	local, remote memoryAddr
+	local, remote address
 }
 
-func (c *memoryConn) Read(b []byte) (int, error)  { return c.in.read(b) }
-func (c *memoryConn) Write(b []byte) (int, error) { return c.out.write(b) }
-func (c *memoryConn) LocalAddr() net.Addr         { return c.local }
-func (c *memoryConn) RemoteAddr() net.Addr        { return c.remote }
+func (c *conn) Read(b []byte) (int, error)  { return c.in.read(b) }
+func (c *conn) Write(b []byte) (int, error) { return c.out.write(b) }
+func (c *conn) LocalAddr() net.Addr         { return c.local }
+func (c *conn) RemoteAddr() net.Addr        { return c.remote }
 
-func (c *memoryConn) Close() error {
+func (c *conn) Close() error {
 	c.in.closeReader()
 	c.out.closeWriter()
-	c.memory.mu.Lock()
-	defer c.memory.mu.Unlock()
-	delete(c.memory.conns, c)
+	c.network.mu.Lock()
+	defer c.network.mu.Unlock()
+	delete(c.network.conns, c)
 	return nil
 }
 
-func (c *memoryConn) SetReadDeadline(t time.Time) error {
+func (c *conn) SetReadDeadline(t time.Time) error {
 	c.in.set(func(p *pipe) { p.readBy = t })
 	return nil
 }
 
-func (c *memoryConn) SetWriteDeadline(t time.Time) error {
+func (c *conn) SetWriteDeadline(t time.Time) error {
 	c.out.set(func(p *pipe) { p.writeBy = t })
 	return nil
 }
 
-func (c *memoryConn) SetDeadline(t time.Time) error {
+func (c *conn) SetDeadline(t time.Time) error {
 	c.SetReadDeadline(t)
 	return c.SetWriteDeadline(t)
 }
@@ -53,7 +53,7 @@ func (c *memoryConn) SetDeadline(t time.Time) error {
 // A pipe is one direction of a connection. While it is cut, neither bytes nor a close get
 // through.
 type pipe struct {
-	delay *atomic.Int64 // the Memory's
+	delay *atomic.Int64 // the Network's
 
 	mu           sync.Mutex
 	changed      *sync.Cond
@@ -158,7 +158,7 @@ func (p *pipe) take(b []byte, now time.Time) int {
 	return n
 }
 
-// write blocks while pipeSize bytes are under way. During a partition it does not learn that
+// write blocks while Size bytes are under way. During a partition it does not learn that
 // the reader has gone.
 func (p *pipe) write(b []byte) (int, error) {
 	p.mu.Lock()
@@ -175,7 +175,7 @@ func (p *pipe) write(b []byte) (int, error) {
 		case n == len(b):
 			return n, nil
 		}
-		if room := min(len(b)-n, pipeSize-p.size); room > 0 && !p.readerClosed {
+		if room := min(len(b)-n, Size-p.size); room > 0 && !p.readerClosed {
 			p.last = p.nextDue()
 			p.chunks = append(p.chunks, chunk{p.last, append([]byte(nil), b[n:n+room]...)})
 			p.size += room
