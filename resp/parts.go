@@ -57,3 +57,17 @@ func markOf(k Kind, d Dialect) byte {
 	}
 	return '*'
 }
+
+// header returns what Append writes before the elements of v, and whether it wraps each two of them
+// in an array. N is 0 for a value that has to be written whole.
+func (v *Value) header(d Dialect) (mark byte, n int64, twos bool) {
+	n = int64(len(v.Elems))
+	switch {
+	case d == SimpleDB:
+	case v.Kind == Array || v.Kind == Set || v.Kind == Push:
+		return markOf(v.Kind, d), n, false
+	case n%2 == 0 && (v.Kind == Map || v.Kind == Pairs || v.Kind == Keyed):
+		return v.pairsHeader(d)
+	}
+	return 0, 0, false
+}

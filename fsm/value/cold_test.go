@@ -162,7 +162,7 @@ func editList(g *rand.Rand, l *List, grow bool) (read []string) {
 	case choice == 3 && !grow:
 		l.Trim(g.IntN(n/8+1), n-g.IntN(n/8+1))
 	case choice == 4 && !grow:
-		read = append(read, strconv.Itoa(l.RemoveEqual(element(g), g.IntN(n), front)))
+		read = append(read, strconv.Itoa(lrem(l, element(g), g.IntN(n), front)))
 	case choice == 5:
 		walk := l.Each
 		if front {
@@ -238,7 +238,7 @@ func TestColdHash(t *testing.T) {
 					h.Remove(name)
 				}
 			}
-			h.Page(g.Uint64N(1<<HashBits), 5, func(e *Entry[string]) bool { read = append(read, e.Key, e.Val); return true })
+			h.Scan(g.Uint64N(1<<HashBits), 5, nil, func(e *Entry[string]) bool { read = append(read, e.Key, e.Val); return true })
 			return read
 		}, 300}.run(t)
 	}
@@ -269,7 +269,7 @@ func TestColdSortedSet(t *testing.T) {
 				t.Fatalf("ranks %d to %d of %d are not removed", from, to, size)
 			}
 		}
-		z.Page(g.Uint64N(1<<HashBits), 5, note)
+		z.Scan(g.Uint64N(1<<HashBits), 5, nil, note)
 		return read
 	}, 600}.run(t)
 }

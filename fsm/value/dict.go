@@ -277,18 +277,13 @@ func (d *Dict[V]) each(f func(e *Entry[V]) bool) {
 	}
 }
 
-// Page calls f with a page of entries in the order of their hashes: at least count, from
+// Scan calls f with a page of entries in the order of their hashes: at least count, from
 // the hash that is the cursor on, and all of the last hash. It returns the cursor of the
 // next page, 0 after the last one. So a scan sees every entry that stays, whatever comes
-// and goes between two pages, even if the dict becomes a large one.
+// and goes between two pages, even if the dict becomes a large one. See List.Walk for before.
 //
 // Redis's cursor is a place in its hash table, and differs between replicas. This one is
 // a hash, so it is good on every node and after a failover.
-func (d *Dict[V]) Page(cursor uint64, count int, f func(e *Entry[V]) bool) (next uint64) {
-	return d.Scan(cursor, count, nil, f)
-}
-
-// Scan is Page with the before of List.Walk.
 func (d *Dict[V]) Scan(cursor uint64, count int, before func(bytes int), f func(e *Entry[V]) bool) (next uint64) {
 	if cursor >= 1<<HashBits {
 		return 0

@@ -145,7 +145,7 @@ func TestDictPages(t *testing.T) {
 		cursor := uint64(0)
 		for calls := 0; ; calls++ {
 			page := 0
-			cursor = h.Page(cursor, 7, func(e *Entry[string]) bool {
+			cursor = h.Scan(cursor, 7, nil, func(e *Entry[string]) bool {
 				seen[e.Key]++
 				page++
 				return true

@@ -29,7 +29,7 @@ func shown(c Container, r *rand.Rand, probe string) (all []any) {
 	case *SortedSet:
 		c.Each(from, to, count%2 == 0, func(it Item) { note(it, c.Rank(it)) })
 		c.ByHash(func(it Item) bool { return note(it) })
-		note(c.Page(cursor, count, func(it Item) { note(it) }))
+		note(c.Scan(cursor, count, nil, func(it Item) { note(it) }))
 		note(c.Score(probe))
 		note(c.ScoreRange(ScoreBound{float64(from), true}, ScoreBound{float64(to), false}))
 		note(c.RangeBytes(from, to))
@@ -39,7 +39,7 @@ func shown(c Container, r *rand.Rand, probe string) (all []any) {
 	case *Hash:
 		c.Fields(func(f Field) bool { return note(f.Name(), f.Len(), f.Value()) })
 		c.Each(func(e *Entry[string]) bool { return note(e.Key, e.Val) })
-		note(c.Page(cursor, count, func(e *Entry[string]) bool { return note(e.Key, e.Val) }))
+		note(c.Scan(cursor, count, nil, func(e *Entry[string]) bool { return note(e.Key, e.Val) }))
 		note(c.Get(probe))
 		note(c.Search(len(probe)), c.InOrder(), c.Find(probe) == nil)
 		if from < n {
@@ -47,7 +47,7 @@ func shown(c Container, r *rand.Rand, probe string) (all []any) {
 		}
 	case *Set:
 		c.All(func(member string) bool { return note(member) })
-		note(c.Page(cursor, count, func(e *Entry[struct{}]) bool { return note(e.Key) }))
+		note(c.Scan(cursor, count, nil, func(e *Entry[struct{}]) bool { return note(e.Key) }))
 		note(c.Has(probe), c.Search(len(probe)))
 	}
 	return all

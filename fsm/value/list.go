@@ -306,17 +306,8 @@ func (l *List) Insert(i int, s string) {
 	l.grew(p, 1, Overhead+len(s))
 }
 
-// RemoveEqual removes up to limit elements that equal s, from the front or from the back, and
-// returns how many. Chunks without such an element stay shared.
-func (l *List) RemoveEqual(s string, limit int, back bool) int {
-	first := l.Search(s, 1, back, func(int) {})
-	if first.Count == 0 || limit <= 0 {
-		return 0
-	}
-	return l.RemoveEqualFrom(s, first.First, limit, back)
-}
-
-// RemoveEqualFrom is RemoveEqual for a caller that knows the index of the first such element.
+// RemoveEqualFrom removes up to limit elements that equal s, from the front or from the back, and
+// returns how many. The first of them is at the index from. Chunks without such an element stay shared.
 func (l *List) RemoveEqualFrom(s string, from, limit int, back bool) int {
 	n := 0
 	p, c, _ := l.locate(from)

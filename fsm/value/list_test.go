@@ -156,7 +156,7 @@ func TestListStaysDense(t *testing.T) {
 	}
 	for i := 1; i < 100; i++ {
 		s, back := fmt.Sprint(i), i%2 == 0
-		l.RemoveEqual(s, l.n, back)
+		lrem(l, s, l.n, back)
 	}
 	chunks := 0
 	for _, pg := range l.pages {
@@ -179,4 +179,13 @@ func TestListStaysDense(t *testing.T) {
 	if len(q.pages) != 1 || len(q.pages[0].chunks) != 1 || len(q.pages[0].chunks[0].buf) > 16 {
 		t.Errorf("a queue of %d takes %d pages", q.n, len(q.pages))
 	}
+}
+
+// lrem removes up to limit elements that equal s, as LREM does.
+func lrem(l *List, s string, limit int, back bool) int {
+	first := l.Search(s, 1, back, func(int) {})
+	if first.Count == 0 || limit <= 0 {
+		return 0
+	}
+	return l.RemoveEqualFrom(s, first.First, limit, back)
 }

@@ -31,7 +31,7 @@ func BenchmarkPager(b *testing.B) {
 		}
 		middle := StreamID{Ms: n / 2}
 		run("At", func() { l.At(n / 2) })
-		run("Entry", func() { s.Entry(middle) })
+		run("Entry", func() { s.Load(middle, nil) })
 		run("Each", func() { s.Each(middle, StreamID{Ms: n/2 + 200}, false, func(*StreamEntry) bool { return true }) })
 		if kind == "resident" { // these would soon leave nothing cold
 			run("Push+Pop", func() { l.PushFront("element"); l.PopBack() })

@@ -141,14 +141,6 @@ func (z *SortedSet) Remove(it Item) {
 	z.note(z)
 }
 
-// RemoveRange takes away items of successive ranks, given in either direction.
-func (z *SortedSet) RemoveRange(items []Item) {
-	if len(items) > 0 {
-		from := min(z.Rank(items[0]), z.Rank(items[len(items)-1]))
-		z.RemoveRanks(from, from+len(items))
-	}
-}
-
 // RemoveRanks takes away the items of the ranks from up to, not including, to, without loading them. If
 // nearly all of the set goes, as when a scheduler takes all that is due, it is faster to build a set of the rest.
 func (z *SortedSet) RemoveRanks(from, to int) {
@@ -249,12 +241,7 @@ func (z *SortedSet) Sizes(n int, f func(key, val int)) {
 	z.each(0, min(n, z.Size()), false, func(it ranked) { f(lengthOf(it.member, it.cold), 0) })
 }
 
-// Page calls show with a page of members, as Dict.Page does.
-func (z *SortedSet) Page(cursor uint64, count int, show func(Item)) (next uint64) {
-	return z.Scan(cursor, count, nil, show)
-}
-
-// Scan is Page with the before of List.Walk.
+// Scan calls show with a page of members, as Dict.Scan does.
 func (z *SortedSet) Scan(cursor uint64, count int, before func(bytes int), show func(Item)) (next uint64) {
 	return z.dict().Scan(cursor, count, before, func(e *Entry[float64]) bool {
 		show(Item{e.Val, e.Key})

@@ -285,8 +285,8 @@ func itemsOf(z *SortedSet, from, to int) (items []Item) {
 	return items
 }
 
-// RemoveRange gives the same set whether it removes items or keeps the rest, and leaves clones alone.
-func TestRemoveRange(t *testing.T) {
+// RemoveRanks gives the same set whether it removes items or keeps the rest, and leaves clones alone.
+func TestRemoveRanks(t *testing.T) {
 	g := random.New(t)
 	const size = 1000
 	all, p := NewSortedSet(1), plainSet{}
@@ -296,15 +296,10 @@ func TestRemoveRange(t *testing.T) {
 	}
 	slices.SortFunc(p, ByOrder)
 	for _, r := range [][2]int{{0, size}, {0, 900}, {100, size}, {30, 950}, {200, 700}, {200, 701}, {5, 6}} {
-		for _, back := range []bool{false, true} {
-			z, items := all.Clone(2).(*SortedSet), slices.Clone(p[r[0]:r[1]])
-			if back {
-				slices.Reverse(items)
-			}
-			z.RemoveRange(items)
-			if err := slices.Concat(p[:r[0]], p[r[1]:]).same(z); err != nil {
-				t.Fatalf("ranks %v: %v", r, err)
-			}
+		z := all.Clone(2).(*SortedSet)
+		z.RemoveRanks(r[0], r[1])
+		if err := slices.Concat(p[:r[0]], p[r[1]:]).same(z); err != nil {
+			t.Fatalf("ranks %v: %v", r, err)
 		}
 	}
 	if err := p.same(all); err != nil {

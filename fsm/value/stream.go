@@ -204,10 +204,7 @@ func (s *Stream) DropFront(n int) {
 	s.cut(n, false, true, s.chunk)
 }
 
-// Entry returns the entry of this ID, or nil.
-func (s *Stream) Entry(id StreamID) *StreamEntry { return s.Load(id, nil) }
-
-// Load is Entry with the before of List.Walk.
+// Load returns the entry of this ID, or nil. See List.Walk for before.
 func (s *Stream) Load(id StreamID, before func(bytes int)) *StreamEntry {
 	p, c, at := s.seek(id)
 	if p == len(s.pages) {

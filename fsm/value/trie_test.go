@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/cespare/xxhash/v2"
+
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/test/random"
 )

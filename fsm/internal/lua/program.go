@@ -50,9 +50,6 @@ func CompileAs(script string, form Form) (*Program, error) {
 	return p, nil
 }
 
-// Strict reports whether the script is compiled for strict runs.
-func (p *Program) Strict() bool { return p.code.kept != Plain }
-
 // Form returns how the script is compiled. A run that needs another form compiles it again each time.
 func (p *Program) Form() Form { return p.code.kept }
 

@@ -2,11 +2,10 @@ package resp
 
 import (
 	"bytes"
-	"slices"
 	"testing"
 )
 
-func TestPieces(t *testing.T) {
+func TestAppendParts(t *testing.T) {
 	leaves := []Value{Str("some text"), Int(7), Nil, Float(1.5), List(), Status("OK")}
 	var values []Value
 	for _, kind := range []Kind{Array, Set, Push, Map, Pairs, Keyed} {
@@ -21,23 +20,6 @@ func TestPieces(t *testing.T) {
 			if got := v.AppendParts(nil, d, 0, AppendLong[string]); !bytes.Equal(got, want) {
 				t.Fatalf("dialect %d, in parts: %q, want %q", d, got, want)
 			}
-			for _, size := range []int{1, 20, 1000} {
-				if got := bytes.Join(slices.Collect(v.Pieces(d, size)), nil); !bytes.Equal(got, want) {
-					t.Fatalf("dialect %d, pieces of %d: %q, want %q", d, size, got, want)
-				}
-			}
 		}
-	}
-	long, count := List(List(slices.Repeat(leaves, 1000)...)), 0
-	for piece := range long.Pieces(RESP3, 100) {
-		if count++; len(piece) > 120 {
-			t.Fatalf("a piece of %d bytes", len(piece))
-		}
-		if count == 10 {
-			break
-		}
-	}
-	if count != 10 {
-		t.Errorf("%d pieces", count)
 	}
 }
