@@ -100,7 +100,7 @@ func TestRemoveMember(t *testing.T) {
 	if reply, err := c.RemoveMember(t.Context(), "n1", true); reply != "OK" || err != nil {
 		t.Errorf("confirmed: %q, %v", reply, err)
 	}
-	if got := n.commands(); got != "RAFT REMOVE n1, RAFT REMOVE n1, RAFT REMOVE n1 YES" {
+	if got := n.commands(); got != "RAFT REMOVE n1, RAFT REMOVE n1 YES" {
 		t.Errorf("the node received %s", got)
 	}
 }

@@ -144,7 +144,7 @@ func checkPeerPort(m metrics) Finding {
 	switch {
 	case m.value("trivet_peer_port_open") > 0:
 		return Finding{State: Warning, Detail: "open to local processes",
-			Advice: "they can read and write all data without the password: upgrade all nodes, remove --max-level, and give them the same password or a peer secret; the node's log says what it waits for"}
+			Advice: "they can read and write all data without the password: start all nodes, and give them the same password or a peer secret; the node's log says what it waits for"}
 	case m.value("trivet_peer_auth_mixed") > 0:
 		return Finding{State: Warning, Detail: "needs no secret",
 			Advice: "whoever reaches it can read and write all data: give all nodes a peer secret, then restart them with --peer-auth required"}
