@@ -13,13 +13,13 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
-	"github.com/trivetdb/trivet/transport"
+	"github.com/trivetdb/trivet/test/pipenet"
 )
 
 // A fullNode has a backlog on a full disk, and clients on several hosts.
 type fullNode struct {
 	*fixture
-	network *transport.Memory
+	network *pipenet.Network
 }
 
 // jobDelay is how long a job waits that could be a producer's or a worker's.
@@ -35,7 +35,7 @@ func onFullNode(t *testing.T, test func(t *testing.T, n fullNode)) {
 // onNode runs a test on a node with 20 jobs in q, which is not full yet.
 func onNode(t *testing.T, test func(t *testing.T, n fullNode)) {
 	synctest.Test(t, func(t *testing.T) {
-		network := transport.NewMemory()
+		network := pipenet.New()
 		n := fullNode{startOn(t, network.Host("node"), Options{Unprotected: true}), network}
 		for range 20 {
 			n.write("RPUSH", "q", "job")
@@ -444,7 +444,7 @@ func TestWorkerWaitsToStoreLargeJob(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			var most atomic.Int64
 			most.Store(2 << 20)
-			network := transport.NewMemory()
+			network := pipenet.New()
 			n := fullNode{startOn(t, network.Host("node"), Options{Unprotected: true, LargestWrite: func() (int, int) {
 				now := most.Load()
 				most.Store(2 << 20) // producers take the space again at once
