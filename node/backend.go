@@ -146,12 +146,3 @@ func (n *Node) Keep(ctx context.Context, name string) error {
 	}
 	return n.auditor.Keep(ctx, m)
 }
-
-// SetUsers creates the users that lines describe and deletes those that gone names, all in one
-// transaction. Users that are already right are left alone, so all nodes may apply the same lines
-// at their start. A line replaces a user: that of the default user has to give its passwords, since
-// the configured one no longer counts. The default user cannot be deleted. After
-// server.ErrNoLeader and server.ErrUnknown, try again.
-func (n *Node) SetUsers(ctx context.Context, lines []server.UserLine, gone []string) error {
-	return n.users.set(ctx, lines, gone)
-}

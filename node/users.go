@@ -328,7 +328,8 @@ func (u *userSync) changeDefault(ctx context.Context, change defaultChange) (loc
 	return locked, err
 }
 
-// set is Node.SetUsers.
+// set creates the users that lines describe and deletes those that gone names, all in one transaction.
+// Users that are already right are left alone, so all nodes may apply the same lines at their start.
 func (u *userSync) set(ctx context.Context, lines []server.UserLine, gone []string) error {
 	if err := u.replica.AwaitCurrent(ctx); err != nil {
 		return err

@@ -179,20 +179,20 @@ func TestUsersGivenAtStart(t *testing.T) {
 		}
 		for range 2 {
 			for _, m := range c.members {
-				if err := m.SetUsers(t.Context(), lines, nil); err != nil {
+				if err := m.users.set(t.Context(), lines, nil); err != nil {
 					t.Fatalf("at %s: %v", m.host, err)
 				}
 			}
 		}
 		c.sameUsers(c.members[0])
 		c.checkDenials()
-		err = c.members[1].SetUsers(t.Context(), []server.UserLine{{Name: "joe", Rules: []string{"on", "+nosuch"}}}, []string{"ann"})
+		err = c.members[1].users.set(t.Context(), []server.UserLine{{Name: "joe", Rules: []string{"on", "+nosuch"}}}, []string{"ann"})
 		if err == nil || !strings.Contains(err.Error(), "+nosuch") {
 			t.Errorf("wrong lines: %v", err)
 		}
 		c.sameUsers(c.members[0])
 		c.checkDenials()
-		if err := c.members[1].SetUsers(t.Context(), nil, []string{"ann", "nobody", "default"}); err != nil {
+		if err := c.members[1].users.set(t.Context(), nil, []string{"ann", "nobody", "default"}); err != nil {
 			t.Error(err)
 		}
 		until(t, "ann is gone", func() bool { return fmt.Sprint(c.members[1].acl("USERS")) == "[default joe]" })

@@ -53,9 +53,6 @@ func (a *attempt) usable() bool {
 	}
 }
 
-// Addr is the address that the link dials.
-func (l *Link) Addr() string { return l.addr }
-
 // Call sends req to the peer's [Handler] and returns its reply, which the caller then owns. req
 // must never be changed again: if ctx ends early, its bytes may be sent after Call has returned.
 //

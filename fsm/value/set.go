@@ -71,13 +71,6 @@ func (s *Set) Add(member string) bool {
 	return true
 }
 
-// Reserve does nothing for a set of integers.
-func (s *Set) Reserve(n int) {
-	if !s.ints {
-		s.Dict.Reserve(n)
-	}
-}
-
 // Remove deletes member and reports whether it was there.
 func (s *Set) Remove(member string) bool { return s.Dict.Remove(member) }
 

@@ -34,9 +34,6 @@ func (g *Group) Every(period time.Duration, f func(context.Context)) {
 	g.Go(func(ctx context.Context) { tick.Every(ctx.Done(), period, func() { f(ctx) }) })
 }
 
-// Cancel tells the goroutines to stop, without waiting for them.
-func (g *Group) Cancel() { g.cancel() }
-
 // Stop tells the goroutines to stop, and waits until they have.
 func (g *Group) Stop() {
 	g.cancel()

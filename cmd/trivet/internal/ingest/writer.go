@@ -27,13 +27,12 @@ type Target struct {
 // again: without --replace the node would refuse the keys that it has got.
 type Writer struct {
 	Target
-	report   *Report
-	progress *Progress
-	addr     string
-	clients  map[int]*redis.Client // of addr, by database
-	batch    []*Record             // of one database
-	bytes    int                   // of batch
-	draft    *draft                // of the key whose next part is due, or nil
+	report  *Report
+	addr    string
+	clients map[int]*redis.Client // of addr, by database
+	batch   []*Record             // of one database
+	bytes   int                   // of batch
+	draft   *draft                // of the key whose next part is due, or nil
 }
 
 // A pipeline holds at most so much, or one key.
@@ -48,7 +47,7 @@ const patience = time.Minute
 // Run writes all that a source yields. What it reports is right also where it
 // returns an error, which says what ended it.
 func Run(ctx context.Context, src Source, t Target, p *Progress) (*Report, error) {
-	w := &Writer{Target: t, report: newReport(), progress: p, clients: map[int]*redis.Client{}}
+	w := &Writer{Target: t, report: newReport(), clients: map[int]*redis.Client{}}
 	defer w.hangUp()
 	defer w.abandon(ctx)
 	if err := w.connect(ctx); err != nil {
