@@ -272,7 +272,8 @@ func TestPeerWithoutIntroduction(t *testing.T) {
 	t.Parallel()
 	for level, want := range map[uint64]string{0: "", 3: "too old for a rolling upgrade", 4: "too old for a rolling upgrade", 5: "", 6: "upgrade that node"} {
 		simulate(t, func(t *testing.T) {
-			m := startCluster(t, 1, func(conf *Config) { conf.MaxLevel = fmt.Sprint(level) }).members[0]
+			m := newCluster(t, 1, func(conf *Config) { conf.MaxLevel = fmt.Sprint(level) }).members[0]
+			m.start()
 			until(t, "the level is saved", func() bool { saved, _, _ := m.dir.Level(); return saved == level })
 			if err := m.links.recognize(nil); (err == nil) != (want == "") || !strings.Contains(fmt.Sprint(err), want) {
 				t.Errorf("at level %d: %v", level, err)
