@@ -47,6 +47,7 @@ type reporter struct {
 	admission  interface {
 		HoldsJobs() bool
 		SharedHosts() []string
+		UnlistedHosts() []string
 	}
 	fullQueues fullQueues
 
@@ -74,7 +75,8 @@ func (r *reporter) self() peer.Status {
 			Name: r.cfg.Name, ID: r.group.ID(), Role: p.Role, Voter: listed.Voter, Alive: true, Term: p.Term, Applied: r.replica.Applied(),
 			Peer: r.addresses.peer, Redis: r.addresses.redis, Classic: r.addresses.classic, HTTP: r.addresses.http,
 			Version: r.cfg.Version, Machine: cmp.Or(r.cfg.Machine, thisMachine()), Level: r.replica.Level(), NewestLevel: r.membership.ClaimedLevel(),
-			DiskFull: r.disk.Full(), JobsHeld: r.admission.HoldsJobs(), SharedHosts: strings.Join(r.admission.SharedHosts(), ", "), BusyMillis: r.replica.Busy().Milliseconds(), Usage: r.usage(),
+			DiskFull: r.disk.Full(), JobsHeld: r.admission.HoldsJobs(), SharedHosts: strings.Join(r.admission.SharedHosts(), ", "),
+			UnlistedHosts: strings.Join(r.admission.UnlistedHosts(), ", "), BusyMillis: r.replica.Busy().Milliseconds(), Usage: r.usage(),
 			Stranded: r.group.Stranded(r.replica.Applied()), Behind: !r.replica.Current() || lag > health.MaxLag && !r.health.CaughtUp(),
 			SnapshotTime: snapshotTime(r.dir.NewestSnapshot().ID), BackupTime: r.backups.last.Load(),
 			Diverged: found.Diverged, Disputed: found.Disputed, AuditTime: found.Agreed, EvidenceTime: found.Evidence,

@@ -124,7 +124,10 @@ func TestWorkerUsers(t *testing.T) {
 	atEachLimit(t, func(t *testing.T, n fullNode) {
 		worker, retries, app := n.from("a"), n.from("a"), n.from("a")
 		app.ask("ACL SETUSER w on nopass ~* +@all", "+OK\r\n")
-		app.ask(`CONFIG SET worker-users "other w"`, "+OK\r\n")
+		if v := app.value("CONFIG SET worker-users typo"); !strings.Contains(v.Str, `no user "typo"`) {
+			t.Errorf("a user who does not exist: %v", v)
+		}
+		app.ask("CONFIG SET worker-users w", "+OK\r\n")
 		worker.ask("AUTH w x", "+OK\r\n")
 		retries.ask("AUTH w x", "+OK\r\n")
 		if v, took := timed(retries, "LPUSH q job", 1); v.IsError() || took > 0 {
@@ -137,6 +140,14 @@ func TestWorkerUsers(t *testing.T) {
 			t.Errorf("a job that another user puts back: %v", v)
 		}
 		refusedAtOnce(t, "one more", app)
+		if v := app.value("RPUSHX q job"); !isRefusal(v) {
+			t.Errorf("RPUSHX: %v", v)
+		}
+		if hosts := n.Admission().UnlistedHosts(); !slices.Equal(hosts, []string{"a"}) {
+			t.Errorf("the unlisted hosts are %q", hosts)
+		}
+		app.ask("CONFIG SET worker-users default", "+OK\r\n")
+		refusedAtOnce(t, "a user who is no longer listed", retries)
 	})
 }
 
@@ -145,6 +156,7 @@ func TestJobsMovedInTwoSteps(t *testing.T) {
 	for _, users := range []string{"''", "other"} {
 		onNode(t, func(t *testing.T, n fullNode) {
 			w := n.from("a")
+			w.ask("ACL SETUSER other", "+OK\r\n")
 			w.ask("CONFIG SET queue-limits q=5 worker-users "+users, "+OK\r\n")
 			var lines []string
 			for i := range 200 {
@@ -196,16 +208,22 @@ func TestFloodBecomesATrickle(t *testing.T) {
 	}
 }
 
-// A client that gives up on a write has not lost its job.
-func TestWaitingJobOutlastsItsClient(t *testing.T) {
-	atEachLimit(t, func(t *testing.T, n fullNode) {
-		worker, w := n.from("a"), n.from("a")
-		worker.value("BRPOP q 1")
-		w.send("LPUSH q retry\r\n")
-		time.Sleep(jobDelay / 2)
-		w.Close()
-		time.Sleep(jobDelay)
-		worker.ask("LINDEX q 0", "$5\r\nretry\r\n")
+// batchBehindAnother returns a batch of 20 jobs, and has a larger one from its address go ahead.
+func (n fullNode) batchBehindAnother() string {
+	n.from("a").value("BRPOP q 1")
+	n.from("a").value("LPUSH q" + strings.Repeat(" first", 1000))
+	return "LPUSH q" + strings.Repeat(" job", 20)
+}
+
+func TestBatchWaitsNoLongerThanTheLimit(t *testing.T) {
+	onNode(t, func(t *testing.T, n fullNode) {
+		operator := n.from("operator")
+		operator.ask("CONFIG SET queue-limits q=5", "+OK\r\n")
+		batch := n.batchBehindAnother()
+		time.AfterFunc(time.Second, func() { operator.ask("CONFIG SET queue-limits ''", "+OK\r\n") })
+		if v, took := timed(n.from("a"), batch, 1); v.IsError() || took > 2*time.Second {
+			t.Errorf("%v after %v", v, took)
+		}
 	})
 }
 

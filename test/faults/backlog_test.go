@@ -278,6 +278,9 @@ func fillDisks(b *backlog) (err error) {
 		defer func() { err = errors.Join(err, n.disk.Heal()) }()
 	}
 	// The other clients take jobs, so otherwise the pushes from this host would only be slowed.
+	if _, err := b.ask(b.others[0], time.Minute, "ACL", "SETUSER", "nobody"); err != nil {
+		return err
+	}
 	if _, err := b.ask(b.others[0], time.Minute, "CONFIG", "SET", "worker-users", "nobody"); err != nil {
 		return err
 	}

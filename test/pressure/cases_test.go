@@ -231,6 +231,7 @@ func fillHeadroom(l *lab, c *client) {
 		}
 		c.mustAll(multi(words("RPOP", "wait", step), loop(done, done+step, 114, `redis.call('SET', 'result:' .. i, i .. pad)`))...)
 	}
+	c.must("ACL", "SETUSER", "nobody")
 	c.must("CONFIG", "SET", "worker-users", "nobody")
 }
 

@@ -30,7 +30,10 @@ func (tx *Tx) Queues() *quota.Gauge {
 func (tx *Tx) NoteActivity(c *Command, args [][]byte, reply *resp.Value) {
 	changes := tx.st.Keys.Changes()
 	tx.Activity.Add(changes, c.Row, args, reply)
-	if settings.QueueLimitsOf(tx.st.Settings) != nil && !tx.Worker && !tx.FromPrimary && quota.Adds(c.Row, args) {
+	if settings.QueueLimitsOf(tx.st.Settings) == nil || tx.Worker || tx.FromPrimary {
+		return
+	}
+	if quota.Adds(c.Row, args) || tx.Has(level.KeyLayouts) && quota.Inserts(c.Row) {
 		if key, exceeds := tx.noteGrowth(changes); exceeds {
 			tx.st.OverLimit.Add(tx.DB, key)
 		}

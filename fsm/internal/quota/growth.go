@@ -15,6 +15,11 @@ type Growth struct {
 	Refusal resp.Value // the error for a producer, if there are Jobs
 }
 
+// Inserts reports whether a command may add to a list without taking from another, as RPUSHX does.
+func Inserts(c *spec.Row) bool {
+	return c.Group == spec.List && c.Flags&spec.DenyOOM != 0 && !c.Takes()
+}
+
 // Adds reports whether a command may add a new job. Others move jobs, or bring back whole keys.
 func Adds(c *spec.Row, args [][]byte) bool {
 	if c.Role == spec.AddsEntry {

@@ -83,7 +83,7 @@ func LevelOf(name, value string) uint64 {
 	if name == QueueLimits && value != Unset {
 		return level.QueueLimits.Level()
 	}
-	if name == WorkerUsers && value != Unset {
+	if name == WorkerUsers {
 		return level.Permits.Level()
 	}
 	if name == Policy && value == VolatileTTL {

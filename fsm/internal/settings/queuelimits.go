@@ -2,6 +2,7 @@ package settings
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -64,6 +65,9 @@ func parseQueueLimits(text string) (string, error) {
 	words := strings.Fields(text)
 	if len(words) > MaxQueueLimits {
 		return "", fmt.Errorf("there can be at most %d limits; use patterns", MaxQueueLimits)
+	}
+	if len(words) > 0 && words[0] != amends && strings.HasPrefix(words[0], amends) { // it would replace all limits
+		return "", errors.New(`put a space after the plus sign, as in "+ mail=1000"`)
 	}
 	for i, word := range words {
 		if _, _, err := parseQueueLimit(word); err != nil && (i > 0 || word != amends) {

@@ -98,7 +98,7 @@ func With(s *Settings, pairs [][]byte) *Settings {
 		if name == QueueLimits {
 			value = amendQueueLimits(values[name], value)
 		}
-		if value == Unset {
+		if value == Unset && name != WorkerUsers { // there it names a user
 			delete(values, name)
 		} else {
 			values[name] = value

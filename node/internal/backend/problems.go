@@ -68,9 +68,13 @@ func (s *ClusterStatus) Diagnose() (found []Problem) {
 			found = append(found, Problem{CheckDisks, true, "the node " + m.Name + " has a full disk", "drain queues, free some space, or enlarge it"})
 		}
 	}
-	if hosts := sharedHosts(s.Members); hosts != "" {
+	if hosts := mergeHosts(s.Members, func(m Member) string { return m.SharedHosts }); hosts != "" {
 		found = append(found, Problem{CheckWorkers, false, "jobs from " + hosts + " have been slowed at a limit, because they could be a producer's or a worker's",
 			`give the workers a user of their own, and name it with "CONFIG SET worker-users NAME" or --worker-users; then producers are refused at the limit, and workers never wait`})
+	}
+	if hosts := mergeHosts(s.Members, func(m Member) string { return m.UnlistedHosts }); hosts != "" {
+		found = append(found, Problem{CheckWorkers, false, "clients at " + hosts + " take jobs as a user who is not in worker-users, so a limit may refuse their retries",
+			"if they are workers, add their user, which the nodes' logs name"})
 	}
 	if primary := s.Node.IgnoredPrimary; primary != "" {
 		found = append(found, Problem{CheckStandby, true, fmt.Sprintf("the cluster is not a standby of %s, because it was in use", primary),
@@ -91,12 +95,12 @@ func (s *ClusterStatus) Diagnose() (found []Problem) {
 	return found
 }
 
-// sharedHosts merges the lists of all members.
-func sharedHosts(members []Member) string {
+// mergeHosts merges a list of each member.
+func mergeHosts(members []Member, list func(Member) string) string {
 	var hosts []string
 	for _, m := range members {
-		if m.SharedHosts != "" {
-			hosts = append(hosts, strings.Split(m.SharedHosts, ", ")...)
+		if list(m) != "" {
+			hosts = append(hosts, strings.Split(list(m), ", ")...)
 		}
 	}
 	slices.Sort(hosts)
@@ -139,7 +143,7 @@ func (s *Status) refusals() (found []Problem) {
 		case RefusedDisk:
 			add("the disks are full", "drain queues, free some space, or enlarge the volumes")
 		case RefusedQueueLimit:
-			found = append(found, Problem{CheckProducers, true, "new jobs are refused by " + describeFull(s.FullQueues),
+			found = append(found, Problem{CheckProducers, true, "producers are slowed or refused by " + describeFull(s.FullQueues),
 				`add workers, stop a runaway producer, or raise the limit with "trivet limit"`})
 		default: // of a newer version
 			add(fmt.Sprintf("of the limit %q", reason), "see the node's log")

@@ -32,6 +32,8 @@ type Member struct {
 	JobsHeld bool `json:"jobs_held,omitempty"`
 	// SharedHosts lists addresses whose jobs it has slowed in the last hour, because they may have both workers and producers.
 	SharedHosts string `json:"shared_hosts,omitempty"`
+	// UnlistedHosts lists addresses that have taken jobs in that time as a user who is not in worker-users.
+	UnlistedHosts string `json:"unlisted_hosts,omitempty"`
 	// Stranded means that it has fallen behind, and has no disk space for the leader's snapshot. It does not help to commit.
 	Stranded bool `json:"stranded,omitempty"`
 	// Behind means that it is still catching up with the leader, so that it cannot stand in for another voter yet.

@@ -51,7 +51,11 @@ func (c *Client) Close() {
 // if that could be refused, Took first has the cluster record a new address.
 func (c *Client) Took(jobs int) {
 	c.credit += jobs
-	if c.took || jobs == 0 {
+	if len(c.c.workerUsers()) > 0 && !c.isWorker() {
+		c.c.unlisted.add(c.host)
+		c.c.warn("a user who is not in worker-users takes jobs, so a limit may refuse its retries", "user", c.conn.User(), "host", c.host)
+	}
+	if c.took {
 		return
 	}
 	c.took = true

@@ -3,6 +3,7 @@ package admission
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -38,9 +39,11 @@ type Controller struct {
 	Config
 	hosts    *hosts
 	grants   grants
-	shared   sharedHosts
+	batches  batches
+	orphans  orphans
+	shared   recentHosts // see SharedHosts
+	unlisted recentHosts // see UnlistedHosts
 	diskFull atomic.Bool
-	waiting  atomic.Int64 // writes
 	users    atomic.Pointer[workerUsers]
 
 	mu     sync.Mutex
@@ -67,6 +70,7 @@ func (c *Controller) Run(ctx context.Context) {
 		}
 		c.hosts.record(ctx)
 		c.shared.forget()
+		c.unlisted.forget()
 		if !c.Scarce() {
 			c.grants.reset()
 		}
@@ -90,7 +94,15 @@ func (c *Controller) SharedHosts() []string {
 	if len(c.workerUsers()) > 0 {
 		return nil
 	}
-	return c.shared.recent()
+	return c.shared.list()
+}
+
+// UnlistedHosts returns some addresses that have lately taken jobs as a user who is not in worker-users.
+func (c *Controller) UnlistedHosts() []string {
+	if len(c.workerUsers()) == 0 {
+		return nil
+	}
+	return c.unlisted.list()
 }
 
 // workerUsers is the parsed form of the setting.
@@ -109,7 +121,9 @@ func (c *Controller) workerUsers() []string {
 		text = c.Users
 	}
 	names := strings.Fields(text)
-	c.users.Store(&workerUsers{settings, names})
+	if old := c.users.Swap(&workerUsers{settings, names}); old != nil && !slices.Equal(old.names, names) {
+		c.unlisted.clear()
+	}
 	return names
 }
 

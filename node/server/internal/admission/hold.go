@@ -9,15 +9,17 @@ import (
 )
 
 const (
+	// jobDelay is how long each job of an Unknown client waits. The shortest default timeout of a library is 1 s.
+	jobDelay = 500 * time.Millisecond
+	// smallBatch is the most jobs that wait together as one does. A library may write several keys for a job.
+	smallBatch = 4
 	// poll is how often a write that waits looks at this node's state. That costs no log entry.
 	poll = 50 * time.Millisecond
 	// The pause between attempts doubles from minPause to maxPause, since each refusal costs a rollback.
 	minPause = 250 * time.Millisecond
 	maxPause = 20 * time.Second
-	// A job whose client has left goes on waiting for orphanWait, unless more than maxOrphans writes wait. A client that
-	// keeps trying leaves one behind each time.
+	// orphanWait is for how long a job whose client has left may wait in all.
 	orphanWait = 10 * time.Minute
-	maxOrphans = 256
 	// refusalDelay is how long each of a group's first maxDelayed refusals is held back, so that a client that
 	// retries at once does not fill the log.
 	refusalDelay = 10 * time.Millisecond
@@ -29,39 +31,42 @@ func (c *Client) hold(t *Ticket, role Role, r Request, refusal fsm.Refusal) erro
 	a, jobs := &t.first, max(refusal.Jobs, r.jobs)
 	switch {
 	case a.sentAsWorker:
-		return c.awaitSpace(t, jobs > 0 || r.mayTake)
+		return c.awaitSpace(t, r, jobs > 0 || r.mayTake)
 	case a.worker:
 		return nil
 	case jobs == 0 && !a.reserve && mayStore(role, r, c.c.Reserve()):
 		a.reserve = true
 		return nil
 	}
-	a.worker = true
-	return c.delay(t, jobs)
+	return c.delay(t, r, jobs)
 }
 
-// delay is the wait of an Unknown client.
-func (c *Client) delay(t *Ticket, jobs int) error {
+// delay is the wait of an Unknown client. A long one ends early now and then without a permit, since the limit may have gone.
+func (c *Client) delay(t *Ticket, r Request, jobs int) error {
+	c.c.shared.add(c.host)
 	c.c.warn("jobs wait at a limit, because their address has workers and may also have producers; set worker-users to tell them apart", "host", c.host)
-	began := time.Now()
-	return c.wait(t, true, func() bool {
-		if c.conn.Ending() {
-			return true
-		}
-		fits := jobs == 0 || c.c.Reserve().Queued < sharedJobs
-		return time.Since(began) >= jobDelay && fits && c.c.shared.admits(c.host, jobs)
+	a, full := &t.first, time.Duration(jobs)*jobDelay
+	retry := time.Now().Add(2*jobDelay + a.nextPause())
+	return c.wait(t, r, true, func() bool {
+		waited, fits := time.Since(a.since), jobs == 0 || c.c.Reserve().Queued < sharedJobs
+		a.worker = c.conn.Ending() || fits && waited >= jobDelay && (jobs <= smallBatch || c.c.batches.admits(c.host, waited, full))
+		return a.worker || time.Now().After(retry)
 	})
 }
 
 // awaitSpace is the wait of a worker at the end of the reserve.
-func (c *Client) awaitSpace(t *Ticket, job bool) error {
-	t.first.pause = min(max(2*t.first.pause, minPause), maxPause)
+func (c *Client) awaitSpace(t *Ticket, r Request, job bool) error {
 	c.RemindOfWait(t.Waited)
-	began, used := time.Now(), c.c.Reserve().Used
-	return c.wait(t, job, func() bool {
+	began, pause, used := time.Now(), t.first.nextPause(), c.c.Reserve().Used
+	return c.wait(t, r, job, func() bool {
 		waited := time.Since(began)
-		return waited >= t.first.pause || waited >= minPause && c.c.Reserve().Used < used
+		return waited >= pause || waited >= minPause && c.c.Reserve().Used < used
 	})
+}
+
+func (a *attempt) nextPause() time.Duration {
+	a.pause = min(max(2*a.pause, minPause), maxPause)
+	return a.pause
 }
 
 // RemindOfWait logs now and then that a worker has waited long for space.
@@ -72,17 +77,34 @@ func (c *Client) RemindOfWait(waited time.Duration) {
 }
 
 // wait returns once due reports true. Only a job outlasts its client, since a late result could replace a newer one.
-func (c *Client) wait(t *Ticket, job bool, due func() bool) error {
+func (c *Client) wait(t *Ticket, r Request, job bool, due func() bool) error {
 	_ = c.conn.Flush() // a broken connection shows as a client that has left
-	c.c.waiting.Add(1)
-	defer c.c.waiting.Add(-1)
-	began := time.Now().Add(-t.Waited)
-	for c.c.Paused() || !due() { // a cutover must find no write behind its pause
-		outlasts := job && t.Waited < orphanWait && c.c.waiting.Load() <= maxOrphans
-		if c.conn.Ending() || !outlasts && c.conn.ClientLeft() || task.Sleep(c.ctx, poll) != nil {
+	a, orphans, key := &t.first, &c.c.orphans, orphanKey{c.host, r.sum}
+	began := time.Now()
+	defer func() { t.Waited += time.Since(began) }()
+	if a.since.IsZero() {
+		a.since = began
+	}
+	var place *time.Time
+	for {
+		if place == nil {
+			if since, found := orphans.take(key, nil); found && since.Before(a.since) {
+				a.since = since
+			}
+		}
+		if !c.c.Paused() && due() { // a cutover must find no write behind its pause
+			break
+		}
+		if place == nil && c.conn.ClientLeft() {
+			if place = orphans.add(key, a.since); place == nil {
+				return backend.ErrUnknown
+			}
+			defer orphans.take(key, place)
+		}
+		over := place != nil && (!job || time.Since(a.since) > orphanWait)
+		if over || c.conn.Ending() || task.Sleep(c.ctx, poll) != nil || place != nil && !orphans.has(key, place) {
 			return backend.ErrUnknown
 		}
-		t.Waited = time.Since(began)
 	}
 	return nil
 }

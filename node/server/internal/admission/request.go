@@ -13,9 +13,10 @@ type Request struct {
 	Exempt bool
 
 	bytes    int
-	jobs     int  // that it is sure to add
-	stores   bool // it may grow the data
-	produces bool // a worker would not send it before its first job
+	sum      uint64 // of the arguments
+	jobs     int    // that it is sure to add
+	stores   bool   // it may grow the data
+	produces bool   // a worker would not send it before its first job
 	mayTake  bool
 }
 
@@ -32,6 +33,7 @@ func (r *Request) Add(c *fsm.Command, args [][]byte) {
 	for _, arg := range args {
 		r.bytes += len(arg)
 	}
+	r.sum = r.sum*31 + fsm.Fingerprint(args)
 	script := fsm.RunsScript(c)
 	r.stores = r.stores || script || c.Flags&spec.DenyOOM != 0
 	r.mayTake = r.mayTake || script || c.MayTake(args)

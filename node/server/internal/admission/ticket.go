@@ -36,6 +36,7 @@ type attempt struct {
 	worker, reserve bool        // see fsm.Group
 	granted         bool        // reserve is a Producer's grant
 	sentAsWorker    bool        // so only space was lacking
+	since           time.Time   // it has waited
 	pause           time.Duration
 }
 

@@ -164,6 +164,9 @@ func (p *Parameters) Changes(ctx context.Context, pairs [][]byte) ([][]byte, res
 			text = p.Value(name) + " " + text // classes that are not named keep their limits
 		}
 		value, err := fsm.ParseSetting(name, text)
+		if err == nil && name == fsm.WorkerUsers {
+			err = p.checkUsers(value)
+		}
 		switch {
 		case err == nil && !backend.Reached(ctx, p.Backend, fsm.SettingLevel(name, value)):
 			return nil, errConfigSet(pairs[i], fmt.Sprintf("this value needs cluster level %d: finish the upgrade first", fsm.SettingLevel(name, value)))
@@ -204,4 +207,14 @@ func errConfigUnknown(name []byte) resp.Value {
 
 func errConfigSet(name []byte, reason string) resp.Value {
 	return resp.Err(fmt.Sprintf("ERR CONFIG SET failed (possibly related to argument '%s') - %s", reply.Shown(name, reply.MaxShown), reason))
+}
+
+// checkUsers refuses a misspelled worker, who would count as a producer.
+func (p *Parameters) checkUsers(names string) error {
+	for name := range strings.FieldsSeq(names) {
+		if p.Users().Get(name) == nil {
+			return fmt.Errorf("there is no user %.80q; create it with ACL SETUSER first", name)
+		}
+	}
+	return nil
 }

@@ -40,7 +40,7 @@ var settingDocs = map[string]struct{ flag, values, about string }{
 	"timeout":                    {about: "Seconds after which an idle client is disconnected; 0 for never"},
 	"undelivered-pops":           {values: "`return` or `drop`, then exceptions", about: "What happens to a [job that did not reach its worker](jobs.md#configuration)"},
 	"work-limit":                 {values: "Steps, then `user:NAME=STEPS`", about: "The [work](limits.md#work) of one request"},
-	"worker-users":               {flag: "--worker-users", values: "Names of users, separated by spaces", about: "Who the [workers](limits.md#when-the-cluster-is-full) are. All other users are producers"},
+	"worker-users":               {flag: "--worker-users", values: "Names of users, separated by spaces", about: "Who the [workers](limits.md#when-the-cluster-is-full) are. All other users are producers. Here `default` is the user of that name"},
 	"work-memory":                {values: "A size", about: "The [memory](limits.md#work) of one request; 0 derives it from the node's"},
 }
 
