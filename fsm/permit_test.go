@@ -79,13 +79,13 @@ func TestHeldGroup(t *testing.T) {
 
 func TestScriptsTakeByEffect(t *testing.T) {
 	c := &shortCluster{replicas: newReplicas(t, fsm.NewestLevel), now: 1000}
-	c.accepts("RPUSH q a b c d", "ZADD z 1 a")
 	for calls, want := range map[string]bool{
 		"'RPOP', 'q'": true, "'LREM', 'q', 0, 'b'": true, "'RPOPLPUSH', 'q', 'active'": true, "'ZREM', 'z', 'a'": true,
 		"'RPOP', 'none'": false, "'RPOP', 'none', 3": false, "'ZPOPMIN', 'none'": false, "'ZREM', 'z', 'none'": false,
 		"'RPOPLPUSH', 'q', 'q'": false, "'LPUSH', 'other', 'e'": false, "'LRANGE', 'q', 0, -1": false,
+		"'ZREM', 'z', 'a'), redis.call('ZADD', 'running', 1, 'a'": true, "'ZREM', 'z', 'a'), redis.call('RPUSH', 'q', 'new'": false,
 	} {
-		c.accepts("DEL q", "RPUSH q a b c d")
+		c.accepts("DEL q", "RPUSH q a b c d", "ZADD z 1 a")
 		g := new(fsm.Group)
 		g.AddPop(fsm.Untracked, fsm.Lookup("EVAL"), fsmtest.Bulks("EVAL", "return redis.call("+calls+")", "0"), nil)
 		v := c.apply(c.now, 0, g, calls)[0]

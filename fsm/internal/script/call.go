@@ -33,6 +33,7 @@ type scriptHost struct {
 	wrote    bool // the script has called a write
 	pops     int  // unconfirmed, when it began
 	ended    any  // the panic of a command, which ends the script, too
+	takes    takes
 }
 
 // A callable is a command as scripts find it by name.
@@ -189,7 +190,9 @@ func (h *scriptHost) run(c *exec.Command, args [][]byte) resp.Value {
 	exec.CountCall(tx.Calls, c, true, &v)
 	tx.NoteReads(c, args)
 	if tx.Write {
-		tx.Took = tx.Took || c.Taken(&v) > 0 && c.MayTake(args) && tx.Has(level.Permits)
+		if tx.Has(level.Permits) {
+			tx.Took = h.takes.note(c, args, &v)
+		}
 		if tx.Judged() {
 			tx.NoteActivity(c, args, &v)
 		}

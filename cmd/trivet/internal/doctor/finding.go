@@ -53,7 +53,7 @@ func Print(out io.Writer, f display.Format, findings []Finding) error {
 				nodes = append(nodes, other.Node)
 			}
 		}
-		fmt.Fprintf(out, "\n%s\n", display.Wrap(fmt.Sprintf("%s of %s: %s", found.Check, strings.Join(nodes, ", "), found.Advice), display.Width()))
+		fmt.Fprintf(out, "\n%s\n", display.Wrap(fmt.Sprintf("%s of %s: %s", found.Check, strings.Join(slices.Compact(nodes), ", "), found.Advice), display.Width()))
 	}
 	return nil
 }
