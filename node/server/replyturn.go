@@ -76,8 +76,8 @@ func (t *replyTurn) negotiable(s *session) bool {
 	return !t.firm && fsm.FeatureClientShares.On(s.srv.opts.Backend.Level())
 }
 
-// reserve waits for the memory of so many replies like the one that was postponed. If that is little, or none was, the
-// group goes ahead on the condition that they are small.
+// reserve waits for the memory of so many replies like the last one, which may have been postponed. If that is little,
+// the group goes ahead on the condition that they are small.
 func (t *replyTurn) reserve(s *session, g *fsm.Group, fetching int) error {
 	limit := s.srv.usage.Limit()
 	size := replyCopies * int64(t.needs.Bytes) * int64(fetching)

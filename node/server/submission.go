@@ -212,7 +212,9 @@ func (p *submission) add(replies []resp.Value, index uint64) {
 	if len(replies) == 0 {
 		return
 	}
-	p.bytes += p.s.countReplies(replies)
+	size := p.s.countReplies(replies)
+	p.bytes += size
+	p.turn.needs.Bytes = max(p.turn.needs.Bytes, size/len(replies)) // spares the rest of a pipeline a rollback
 	if p.replies == nil {
 		p.replies = slices.Clip(replies)
 	} else {
