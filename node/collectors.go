@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -206,16 +205,6 @@ func parseQueueKey(s string) (queueKey, error) {
 		return q, fmt.Errorf("use KEY, or DB/KEY with a database from 0 to %d", fsm.Databases-1)
 	}
 	return q, nil
-}
-
-// queueKeys returns the keys of the configuration, which is valid.
-func queueKeys(c *Config) []queueKey {
-	keys := map[queueKey]bool{}
-	for _, q := range c.QueueMetrics {
-		k, _ := parseQueueKey(q)
-		keys[k] = true // a key that is named twice is shown once
-	}
-	return slices.Collect(maps.Keys(keys))
 }
 
 // length returns how many elements a list, sorted set, stream or set has; 0 for

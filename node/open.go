@@ -185,7 +185,7 @@ func (n *Node) openServices() {
 func (n *Node) start(l listeners) (err error) {
 	n.onClose(n.tasks.Stop)
 	n.metrics.observe(n.status, n.clock, n.front, n.catalog, n.diskSpace)
-	n.metrics.registry.MustRegister(pressureCollector{n.views})
+	n.metrics.registry.MustRegister(pressureCollector(n.views))
 	n.onClose(n.site.close) // before what it reads is taken apart
 	n.telemetry, err = telemetry.Open(telemetry.Options{
 		Endpoint: n.cfg.OTLPEndpoint, Node: n.cfg.Name, Version: n.cfg.Version, Metrics: n.metrics.registry, Log: n.cfg.Log,

@@ -39,21 +39,17 @@ var (
 	cancelledDesc    = prometheus.NewDesc("trivet_cancelled_views_total", "Digests, backups, full syncs and views of long reads that were cancelled for lack of memory or disk space.", []string{"kind", "short_of"}, nil)
 )
 
-// A pressureCollector describes the heap, and what was cancelled. It implements prometheus.Collector.
-type pressureCollector struct{ views *pressure.Views }
-
-// Describe implements prometheus.Collector.
-func (c pressureCollector) Describe(ch chan<- *prometheus.Desc) { prometheus.DescribeByCollect(c, ch) }
-
-// Collect implements prometheus.Collector.
-func (c pressureCollector) Collect(ch chan<- prometheus.Metric) {
-	now := c.views.Gauge.Read()
-	ch <- prometheus.MustNewConstMetric(heapLiveDesc, prometheus.GaugeValue, float64(now.Live))
-	ch <- prometheus.MustNewConstMetric(heapLimitDesc, prometheus.GaugeValue, float64(c.views.Gauge.Memory))
-	ch <- prometheus.MustNewConstMetric(heapPressureDesc, prometheus.GaugeValue, float64(now.Level))
-	for why, n := range c.views.Cancellations() {
-		ch <- prometheus.MustNewConstMetric(cancelledDesc, prometheus.CounterValue, float64(n), why.Kind.String(), string(why.Short))
-	}
+// pressureCollector describes the heap, and what was cancelled.
+func pressureCollector(views *pressure.Views) collector {
+	return newCollector(func(out samples) {
+		now := views.Gauge.Read()
+		out.gauge(heapLiveDesc, float64(now.Live))
+		out.gauge(heapLimitDesc, float64(views.Gauge.Memory))
+		out.gauge(heapPressureDesc, float64(now.Level))
+		for why, n := range views.Cancellations() {
+			out <- prometheus.MustNewConstMetric(cancelledDesc, prometheus.CounterValue, float64(n), why.Kind.String(), string(why.Short))
+		}
+	}, heapLiveDesc, heapLimitDesc, heapPressureDesc, cancelledDesc)
 }
 
 // largestWrite returns the bytes of the largest request that this node has memory for.

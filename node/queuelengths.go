@@ -28,9 +28,11 @@ type queueLengths struct {
 }
 
 func newQueueLengths(c *Config, r *replica.Replica, allowed func(command []string) bool) *queueLengths {
-	q := &queueLengths{replica: r, log: c.Log, keys: queueKeys(c), allowed: allowed, certain: map[queueKey]bool{}, logged: map[queueKey]bool{}}
+	q := &queueLengths{replica: r, log: c.Log, allowed: allowed, certain: map[queueKey]bool{}, logged: map[queueKey]bool{}}
 	for _, text := range c.QueueMetrics {
-		if k, _ := parseQueueKey(text); k.key != text {
+		k, _ := parseQueueKey(text) // the configuration is valid
+		q.keys = append(q.keys, k)
+		if k.key != text {
 			q.certain[k] = true
 		}
 	}
@@ -44,7 +46,7 @@ func (q *queueLengths) Describe(ch chan<- *prometheus.Desc) { ch <- queueDesc }
 func (q *queueLengths) Collect(ch chan<- prometheus.Metric) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	found := map[queueKey]int64{}
+	found := map[queueKey]int64{} // so a key that is named twice is shown once
 	misplaced := map[queueKey]int{}
 	q.replica.View(func(s *fsm.State) {
 		for _, k := range q.keys {
