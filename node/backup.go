@@ -76,14 +76,14 @@ func (b *backups) freeze(ctx context.Context) (*fsm.Frozen, backup.Header, error
 		frozen.Release()
 		return nil, backup.Header{}, errIncomplete
 	}
-	return frozen, b.header(frozen), nil
+	return frozen, backupHeader(b.dir, b.version, frozen), nil
 }
 
-// header describes a backup of a state that is taken now.
-func (b *backups) header(state *fsm.Frozen) backup.Header {
+// backupHeader describes a backup of a state that is taken now.
+func backupHeader(dir *store.Dir, version string, state *fsm.Frozen) backup.Header {
 	return backup.Header{
-		Cluster: b.dir.Identity().Cluster, Index: state.Index(), Time: time.Now().UTC().Truncate(time.Second),
-		Version: b.version, Keys: state.Keys(), Lasting: backup.Lasting(state, queues.IsBookkeeping),
+		Cluster: dir.Identity().Cluster, Index: state.Index(), Time: time.Now().UTC().Truncate(time.Second),
+		Version: version, Keys: state.Keys(), Lasting: backup.Lasting(state, queues.IsBookkeeping),
 	}
 }
 

@@ -4,13 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"time"
 
-	"github.com/trivetdb/trivet/node/backup"
 	"github.com/trivetdb/trivet/node/internal/consensus"
 	"github.com/trivetdb/trivet/node/internal/replica"
 	"github.com/trivetdb/trivet/node/internal/store"
-	"github.com/trivetdb/trivet/node/queues"
 )
 
 // openDir opens the data directory. If the cluster has lost entries that this node knows were committed, it first
@@ -44,10 +41,7 @@ func (n *Node) keepDropped(dir *store.Dir) (path string, err error) {
 	}
 	defer state.Release()
 	state.Detach()
-	header, err := backup.Header{
-		Cluster: dir.Identity().Cluster, Index: state.Index(), Time: time.Now().UTC().Truncate(time.Second),
-		Version: n.cfg.Version, Keys: state.Keys(), Lasting: backup.Lasting(state, queues.IsBookkeeping),
-	}.Append(nil)
+	header, err := backupHeader(dir, n.cfg.Version, state).Append(nil)
 	if err != nil {
 		return "", err
 	}

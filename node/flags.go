@@ -131,8 +131,8 @@ func (c *Config) nodeFlags() []Flag {
 		group("Limits",
 			newFlag(&c.MaxClients, "max-clients", 10000, "maximum number of client connections; further connections get an error; CONFIG SET maxclients overrides it", between(1, math.MaxInt, "use 1 or more")),
 			newFlag(&c.MaxMemory, "max-memory", "0", "size limit for keys and values, in memory or on disk, such as 512mb, above which commands that add data are refused; 0 means no limit; the leader's value applies, so use the same on all nodes; CONFIG SET maxmemory overrides it", checkBytes).of("size"),
-			newFlag(&c.QueueLimits, "queue-limits", "", "limits on the waiting jobs of queues and on their size, such as \"mail=1000 bull:*=5000/64mb\"; the leader's value applies, so use the same on all nodes; trivet limit overrides it for a queue or pattern (default: none)", checkQueueLimits),
-			newFlag(&c.WorkerUsers, "worker-users", "", "users that workers log in as, separated by spaces; a full cluster or queue never refuses them, and treats all others as producers; use the same on all nodes (default: none)", checkWorkerUsers),
+			newFlag(&c.QueueLimits, "queue-limits", "", "limits on the waiting jobs of queues and on their size, such as \"mail=1000 bull:*=5000/64mb\"; the leader's value applies, so use the same on all nodes; trivet limit overrides it for a queue or pattern (default: none)", validSetting(fsm.QueueLimits)),
+			newFlag(&c.WorkerUsers, "worker-users", "", "users that workers log in as, separated by spaces; a full cluster or queue never refuses them, and treats all others as producers; use the same on all nodes (default: none)", validSetting(fsm.WorkerUsers)),
 			newFlag(&c.SnapshotBytes, "snapshot-bytes", "64mb", "take a snapshot when the log has grown by this much, or by the size of the data if that is larger; lower values mean faster restarts and more frequent snapshots", checkBytes).of("size"),
 			newFlag(&c.MaxClientMemory, "max-client-memory", "", "memory for the requests and replies of all clients of this node together, above which large ones wait their turn; 0 means no limit; CONFIG SET maxmemory-clients overrides it (default: 3/32 of the available memory)", optional(checkBytes)).of("size"),
 		),
@@ -221,14 +221,12 @@ func between[T int | time.Duration](least, most T, why string) func(T) error {
 
 var namePattern = regexp.MustCompile(`^[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$`)
 
-func checkWorkerUsers(s string) error {
-	_, err := fsm.ParseSetting(fsm.WorkerUsers, s)
-	return err
-}
-
-func checkQueueLimits(s string) error {
-	_, err := fsm.ParseSetting(fsm.QueueLimits, s)
-	return err
+// validSetting accepts what CONFIG SET does.
+func validSetting(name string) func(string) error {
+	return func(s string) error {
+		_, err := fsm.ParseSetting(name, s)
+		return err
+	}
 }
 
 func checkName(s string) error {

@@ -96,7 +96,7 @@ func (n *Node) openAudit() (err error) {
 		Self: n.links.id, Cluster: n.audited, Replica: n.audited, Views: n.views, Log: n.cfg.Log,
 		Store: audit.Files{
 			DataDir: n.dir, FS: n.cfg.Host.FS, Path: n.cfg.DataDir, Full: n.disk.Full, Views: n.views,
-			Header: func(state *fsm.Frozen) backup.Header { return n.backups.header(state) },
+			Header: func(state *fsm.Frozen) backup.Header { return backupHeader(n.dir, n.cfg.Version, state) },
 		},
 	})
 	return err
