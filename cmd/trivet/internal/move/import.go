@@ -50,14 +50,14 @@ func (m *Import) Look(ctx context.Context, cluster *Side) (*change.Plan, error) 
 	}
 	p.found(m.cluster.facts)
 	if m.Preview {
-		return &p.Plan, m.preview(ctx, m.Source)
+		return &p.Plan, m.preview(ctx)
 	}
 	if m.Replace && m.Again != nil && m.cluster.keys != 0 {
 		if err := m.checkFile(ctx); err != nil {
 			return nil, err
 		}
 	}
-	p.Act = func(ctx context.Context) error { return m.copy(ctx, m.Source) }
+	p.Act = m.copy
 	return &p.Plan, nil
 }
 
@@ -123,13 +123,13 @@ func (m *Import) weighJobs(ctx context.Context, source *Side) {
 }
 
 // copy prints the report in any case.
-func (m *Import) copy(ctx context.Context, source ingest.Source) error {
+func (m *Import) copy(ctx context.Context) error {
 	to := ingest.Target{Addresses: []string{m.cluster.addr}, Replace: m.Replace, Client: func(addr string, db int) *redis.Client {
 		opt := m.cluster.dialer.Options(addr)
 		opt.DB, opt.ReadTimeout, opt.WriteTimeout = db, importTime, importTime
 		return redis.NewClient(opt)
 	}}
-	report, err := ingest.Run(ctx, source, to, m.Progress)
+	report, err := ingest.Run(ctx, m.Source, to, m.Progress)
 	m.Progress.Finish()
 	report.Print(m.Out)
 	switch {
@@ -150,8 +150,8 @@ func (m *Import) copy(ctx context.Context, source ingest.Source) error {
 	return nil
 }
 
-func (m *Import) preview(ctx context.Context, source ingest.Source) error {
-	v, err := ingest.Preview(ctx, source, m.cluster.open)
+func (m *Import) preview(ctx context.Context) error {
+	v, err := ingest.Preview(ctx, m.Source, m.cluster.open)
 	if err != nil {
 		return err
 	}

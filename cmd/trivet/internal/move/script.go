@@ -61,12 +61,8 @@ func (p *plan) warn(format string, args ...any) {
 	p.Warnings = append(p.Warnings, fmt.Sprintf(format, args...))
 }
 
-// object adds an objection, unless err is nil.
-func (p *plan) object(err error) {
-	if err != nil {
-		p.Objections = append(p.Objections, err)
-	}
-}
+// object adds an objection. One that is nil does not count.
+func (p *plan) object(err error) { p.Objections = append(p.Objections, err) }
 
 // lose notes a loss, to which the operator has agreed or not.
 func (p *plan) lose(what string, agreed bool, objection error) {

@@ -18,7 +18,7 @@ const helloChannel = "__sentinel__:hello"
 
 // watchers returns the starts of the IDs of the Sentinels that are connected to a Redis.
 func (s *Side) watchers(ctx context.Context) (ids []string) {
-	for _, c := range s.connections(ctx) {
+	for _, c := range parseConnections(s.client.ClientList(ctx).Val()) { // none if this user may not list them
 		if id := c.sentinel(); id != "" && !slices.Contains(ids, id) {
 			ids = append(ids, id)
 		}

@@ -136,11 +136,6 @@ func (c connection) sentinel() string {
 	return ""
 }
 
-// connections returns nothing if this user may not list them.
-func (s *Side) connections(ctx context.Context) []connection {
-	return parseConnections(s.client.ClientList(ctx).Val())
-}
-
 func parseConnections(list string) (all []connection) {
 	for line := range strings.Lines(list) {
 		c := connection{}
@@ -156,8 +151,9 @@ func parseConnections(list string) (all []connection) {
 // usersAtWork returns the users of applications that are connected now.
 func (s *Side) usersAtWork(ctx context.Context) map[string]bool {
 	names := map[string]bool{}
-	for _, c := range s.connections(ctx) {
-		if c["name"] != clientName && c.sentinel() == "" && !strings.ContainsAny(c["flags"], "SM") && c["cmd"] != "psync" && c["user"] != "" {
+	all, _ := s.applications(ctx) // none if this user may not list them
+	for _, c := range all {
+		if c["user"] != "" {
 			names[c["user"]] = true
 		}
 	}
