@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"sync"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -149,9 +150,8 @@ const (
 // follow those that are due.
 func (s *stream) keepAlive() (stop func()) {
 	ctx, cancel := context.WithTimeout(context.Background(), maxStall)
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
+	var pinging sync.WaitGroup
+	pinging.Go(func() {
 		for {
 			select {
 			case <-ctx.Done():
@@ -162,9 +162,9 @@ func (s *stream) keepAlive() (stop func()) {
 				}
 			}
 		}
-	}()
+	})
 	return func() {
 		cancel()
-		<-done
+		pinging.Wait()
 	}
 }

@@ -33,11 +33,7 @@ func (p *Patch) Add(db int, command []string) {
 		p.pieces = append(p.pieces, 0)
 	}
 	for _, words := range [][]string{{"SELECT", strconv.Itoa(db)}, command} {
-		v := resp.List()
-		for _, word := range words {
-			v.Elems = append(v.Elems, resp.Str(word))
-		}
-		n, _ := p.w.Write(v.Append(p.w.AvailableBuffer(), resp.RESP2))
+		n, _ := p.w.Write(resp.Strs(words...).Append(p.w.AvailableBuffer(), resp.RESP2))
 		p.pieces[len(p.pieces)-1] += n
 	}
 }

@@ -2,6 +2,7 @@ package bench
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -91,8 +92,8 @@ func (b *Bench) Run(ctx context.Context) (results []Result, err error) {
 		if ctx.Err() != nil {
 			return results, errors.New("stopped before the end")
 		}
-		if i := slices.IndexFunc(errs, func(err error) bool { return err != nil }); i >= 0 {
-			return results, fmt.Errorf("%s: %w", phase.name, errs[i])
+		if err := cmp.Or(errs...); err != nil {
+			return results, fmt.Errorf("%s: %w", phase.name, err)
 		}
 	}
 	return results, nil

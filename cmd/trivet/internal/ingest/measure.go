@@ -56,19 +56,19 @@ func measure(ctx context.Context, c *redis.Client, names []string) ([]keySize, e
 	})
 }
 
-// askEach sends a command for each index in one pipeline. Error replies are passed on like others.
-func askEach(ctx context.Context, c *redis.Client, indexes []int, command func(int) []any, got func(int, *redis.Cmd)) error {
+// askEach sends a command for each item in one pipeline. Error replies are passed on like others.
+func askEach[T any](ctx context.Context, c *redis.Client, items []T, command func(T) []any, got func(T, *redis.Cmd)) error {
 	pipe := c.Pipeline()
-	replies := make([]*redis.Cmd, len(indexes))
-	for at, i := range indexes {
-		replies[at] = pipe.Do(ctx, command(i)...)
+	replies := make([]*redis.Cmd, len(items))
+	for at, item := range items {
+		replies[at] = pipe.Do(ctx, command(item)...)
 	}
 	exec(ctx, pipe)
-	for at, i := range indexes {
+	for at, item := range items {
 		if err := replies[at].Err(); err != nil && !refused(err) {
 			return err
 		}
-		got(i, replies[at])
+		got(item, replies[at])
 	}
 	return nil
 }

@@ -64,20 +64,11 @@ func Preview(ctx context.Context, src Source, open func(db int) *redis.Client) (
 
 func (f *Forecast) lookUp(ctx context.Context, c *redis.Client, batch []*Record) error {
 	defer c.Close()
-	pipe, replies := c.Pipeline(), make([]*redis.IntCmd, len(batch))
-	for i, r := range batch {
-		replies[i] = pipe.Exists(ctx, r.Key)
-	}
-	exec(ctx, pipe)
-	for i, r := range batch {
-		switch n, err := replies[i].Result(); {
-		case refused(err):
+	return askEach(ctx, c, batch, func(r *Record) []any { return []any{"exists", r.Key} }, func(r *Record, reply *redis.Cmd) {
+		if err := reply.Err(); err != nil {
 			f.Unfit.add(r.name() + ": " + replyText(err))
-		case err != nil:
-			return err
-		case n > 0:
+		} else if reply.Val() != int64(0) {
 			f.Existing.add(r.name())
 		}
-	}
-	return nil
+	})
 }
