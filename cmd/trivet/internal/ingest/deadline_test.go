@@ -51,7 +51,7 @@ func TestNewerServers(t *testing.T) {
 			t.Errorf("%s:\n%s", name, got)
 		}
 	}
-	c := to(false).Client(n.Redis, 0)
+	c := clientOf(n.Redis, 0)
 	defer c.Close()
 	if got := c.HGetAll(t.Context(), "small").Val(); len(got) != 3 || got["b"] != "2" {
 		t.Errorf("small holds %v", got)
@@ -118,7 +118,7 @@ func TestDeadlinesInParts(t *testing.T) {
 		t.Fatalf("%d bytes of payload, %d deadlines", len(r.Payload), len(r.Fields))
 	}
 	same(t, shown(t, to(false, n.Redis), r), "database 0: 1 key written\n")
-	c := to(false).Client(n.Redis, 0)
+	c := clientOf(n.Redis, 0)
 	defer c.Close()
 	if got := c.HLen(t.Context(), "h").Val(); got != 300 {
 		t.Errorf("%d fields", got)

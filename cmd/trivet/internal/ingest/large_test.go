@@ -92,7 +92,7 @@ func stored(t *testing.T, c *redis.Client, name string) rdb.Key {
 // TestLargeKeys never holds a large key whole, whether it comes from a file or from SCAN.
 func TestLargeKeys(t *testing.T) {
 	from, into := cluster.Start(t, 1).Nodes[0], cluster.Start(t, 1).Nodes[0]
-	source, target := to(false).Client(from.Redis, 0), to(false).Client(into.Redis, 0)
+	source, target := clientOf(from.Redis, 0), clientOf(into.Redis, 0)
 	defer source.Close()
 	defer target.Close()
 	for _, c := range []*redis.Client{source, target} {
@@ -173,7 +173,7 @@ func TestTransactionIsRepeatedWhole(t *testing.T) {
 		}
 		return "+OK\r\n"
 	})
-	w := &Writer{Target: to(false), addr: addr, clients: map[int]*redis.Client{}}
+	w := &Writer{Target: to(false, addr), clients: map[int]*redis.Client{}}
 	defer w.hangUp()
 	if _, err := w.do(t.Context(), 0, [][]any{{"MULTI"}, {"A"}, {"B"}, {"EXEC"}}); err != nil || len(sent) != 8 {
 		t.Errorf("%d commands were sent: %v", len(sent), err)

@@ -40,7 +40,7 @@ func TestLeaderChanges(t *testing.T) {
 			if mode == "forward" {
 				asked = c.Others(leader)[0]
 			}
-			client := to(false).Client(asked.Redis, 0)
+			client := clientOf(asked.Redis, 0)
 			defer client.Close()
 			src := &records{list: numbered(6000), before: func(i int) {
 				switch {
@@ -64,7 +64,7 @@ func TestLeaderChanges(t *testing.T) {
 				t.Errorf("%+v, %v", report, err)
 			}
 			for db, want := range map[int]int64{0: 3000, 5: 3000} {
-				now := to(false).Client(c.Leader().Redis, db)
+				now := clientOf(c.Leader().Redis, db)
 				if got := now.DBSize(t.Context()).Val(); got != want {
 					t.Errorf("database %d has %d keys, not %d", db, got, want)
 				}

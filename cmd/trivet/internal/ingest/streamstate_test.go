@@ -27,7 +27,7 @@ func leveledNode(t *testing.T) *cluster.Node {
 // leveledClient returns a client of a new leveledNode.
 func leveledClient(t *testing.T) *redis.Client {
 	t.Helper()
-	c := to(false).Client(leveledNode(t).Redis, 0)
+	c := clientOf(leveledNode(t).Redis, 0)
 	t.Cleanup(func() { c.Close() })
 	return c
 }

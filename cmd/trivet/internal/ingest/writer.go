@@ -18,9 +18,9 @@ import (
 
 // A Target is the trivet that is written to.
 type Target struct {
-	Addresses []string                                // of nodes; the first that answers is written to
-	Client    func(addr string, db int) *redis.Client // that retries nothing
-	Replace   bool                                    // overwrite keys and libraries that exist
+	Addr    string                                  // of a node; a redirect leads to the leader
+	Client  func(addr string, db int) *redis.Client // that retries nothing
+	Replace bool                                    // overwrite keys and libraries that exist
 }
 
 // A Writer writes records, many in one pipeline. After a broken connection nothing is sent
@@ -28,8 +28,7 @@ type Target struct {
 type Writer struct {
 	Target
 	report  *Report
-	addr    string
-	clients map[int]*redis.Client // of addr, by database
+	clients map[int]*redis.Client // of Addr, by database
 	batch   []*Record             // of one database
 	bytes   int                   // of batch
 	draft   *draft                // of the key whose next part is due, or nil
@@ -83,24 +82,18 @@ func (w *Writer) line(done, seconds float64) string {
 	return text
 }
 
-// connect finds the first node that answers.
+// connect makes sure that the node answers.
 func (w *Writer) connect(ctx context.Context) error {
-	var faults []error
-	for _, addr := range w.Addresses {
-		w.addr = addr
-		err := w.client(0).Ping(ctx).Err()
-		if err == nil || refused(err) {
-			return err
-		}
-		faults = append(faults, fmt.Errorf("%s: %w", addr, err))
-		w.hangUp()
+	err := w.client(0).Ping(ctx).Err()
+	if err == nil || refused(err) {
+		return err
 	}
-	return input.Unreachable(faults)
+	return input.Unreachable([]error{fmt.Errorf("%s: %w", w.Addr, err)})
 }
 
 func (w *Writer) client(db int) *redis.Client {
 	if w.clients[db] == nil {
-		w.clients[db] = w.Client(w.addr, db)
+		w.clients[db] = w.Client(w.Addr, db)
 	}
 	return w.clients[db]
 }
@@ -285,7 +278,7 @@ func (w *Writer) do(ctx context.Context, db int, commands [][]any) ([]*redis.Cmd
 			switch {
 			case err == nil || final(err):
 			case !refused(err):
-				return replies, fmt.Errorf("connection to %s: %w", w.addr, err)
+				return replies, fmt.Errorf("connection to %s: %w", w.Addr, err)
 			default:
 				again, fault = append(again, i), err
 			}
@@ -312,9 +305,9 @@ func (w *Writer) do(ctx context.Context, db int, commands [][]any) ([]*redis.Cmd
 // follow goes to the node that a reply names, or waits a little for a leader. Replies to
 // other commands of the pipeline may name the same node.
 func (w *Writer) follow(ctx context.Context, reply error) error {
-	if to, ok := strings.CutPrefix(replyText(reply), "MOVED 0 "); ok && to != w.addr {
+	if to, ok := strings.CutPrefix(replyText(reply), "MOVED 0 "); ok && to != w.Addr {
 		w.hangUp()
-		w.addr = to
+		w.Addr = to
 		return nil
 	}
 	select {

@@ -38,10 +38,12 @@ func (s *records) Done() float64 { return 0 }
 func (s *records) Close() error  { return nil }
 
 // to returns the target that a node is.
-func to(replace bool, addrs ...string) Target {
-	return Target{Addresses: addrs, Replace: replace, Client: func(addr string, db int) *redis.Client {
-		return redis.NewClient(&redis.Options{Addr: addr, DB: db, MaxRetries: -1, DialerRetries: 1, ReadTimeout: time.Minute})
-	}}
+func to(replace bool, addr string) Target {
+	return Target{Addr: addr, Replace: replace, Client: clientOf}
+}
+
+func clientOf(addr string, db int) *redis.Client {
+	return redis.NewClient(&redis.Options{Addr: addr, DB: db, MaxRetries: -1, DialerRetries: 1, ReadTimeout: time.Minute})
 }
 
 // record returns that of a key.
@@ -90,7 +92,7 @@ failed 1: ERR DUMP payload version or checksum are wrong
 failed 1: odd
   database 0, key "m"
 `
-	same(t, shown(t, to(false, "127.0.0.1:1", n.Redis), list...), `database 0: 2 keys written
+	same(t, shown(t, to(false, n.Redis), list...), `database 0: 2 keys written
 database 3: 1 key written
 database 15: 1 key written
 functions: 1 library written
@@ -107,7 +109,7 @@ failed 4: `+busy+`
 `+failed)
 	same(t, shown(t, to(false, n.Redis), lib("2")), "nothing was written\nfailed 1: ERR Library 'lib' already exists\n  library \"lib\"\n")
 	same(t, shown(t, to(true, n.Redis), lib("2"), record(0, "a", text("2"))), "database 0: 1 key written\nfunctions: 1 library written\n")
-	c := to(false).Client(n.Redis, 3)
+	c := clientOf(n.Redis, 3)
 	defer c.Close()
 	if at := c.PExpireTime(t.Context(), "b").Val(); at.Milliseconds() != future {
 		t.Errorf("b expires at %d, not %d", at.Milliseconds(), future)
@@ -180,7 +182,7 @@ func TestParts(t *testing.T) {
   database 4, key "element"
 `
 	same(t, shown(t, to(false, n.Redis), list...), "database 4: 7 keys written\n"+tooLarge)
-	c := to(false).Client(n.Redis, 4)
+	c := clientOf(n.Redis, 4)
 	defer c.Close()
 	for _, r := range list[:6] {
 		checkKey(t, c, r)

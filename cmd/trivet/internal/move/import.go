@@ -124,7 +124,7 @@ func (m *Import) weighJobs(ctx context.Context, source *Side) {
 
 // copy prints the report in any case.
 func (m *Import) copy(ctx context.Context) error {
-	to := ingest.Target{Addresses: []string{m.cluster.addr}, Replace: m.Replace, Client: func(addr string, db int) *redis.Client {
+	to := ingest.Target{Addr: m.cluster.addr, Replace: m.Replace, Client: func(addr string, db int) *redis.Client {
 		opt := m.cluster.dialer.Options(addr)
 		opt.DB, opt.ReadTimeout, opt.WriteTimeout = db, importTime, importTime
 		return redis.NewClient(opt)
