@@ -169,10 +169,7 @@ func checkRoundTrip(m metrics) Finding {
 
 func checkMemory(m metrics) Finding {
 	data, limit := m.value("trivet_data_bytes"), m.value("trivet_max_memory_bytes")
-	detail := display.Bytes(data) + " of data"
-	if m["trivet_data_resident_bytes"] != nil {
-		detail = fmt.Sprintf("%s resident, %s cold", display.Bytes(m.value("trivet_data_resident_bytes")), display.Bytes(m.value("trivet_data_cold_bytes")))
-	}
+	detail := fmt.Sprintf("%s resident, %s cold", display.Bytes(m.value("trivet_data_resident_bytes")), display.Bytes(m.value("trivet_data_cold_bytes")))
 	if limit == 0 {
 		return Finding{State: OK, Detail: detail}
 	}

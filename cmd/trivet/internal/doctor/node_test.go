@@ -35,6 +35,8 @@ trivet_raft_replication_heartbeat_seconds_count{peer_id="b"} 1000
 trivet_pause_seconds 0.4
 # TYPE trivet_data_bytes gauge
 trivet_data_bytes 95
+# TYPE trivet_data_resident_bytes gauge
+trivet_data_resident_bytes 95
 # TYPE trivet_max_memory_bytes gauge
 trivet_max_memory_bytes 100
 # TYPE trivet_data_pinned_bytes gauge
@@ -67,7 +69,7 @@ trivet_snapshots_total{result="ok"} 7
 	want := map[string]Finding{
 		"disk": {State: Wrong, Detail: "5 B free, 5 %"}, "log sync": {State: Warning, Detail: "99 % within 400ms"},
 		"clock": {State: Wrong, Detail: "-300ms from the others"}, "round trip": {State: Warning, Detail: "100ms to the slowest member"}, "processor": {State: Warning, Detail: "waits up to 400ms for a CPU"},
-		"memory": {State: Warning, Detail: "95 B of data, 95 % of max-memory"}, "open files": {State: Warning, Detail: "90 of 100"},
+		"memory": {State: Warning, Detail: "95 B resident, 0 B cold, 95 % of max-memory"}, "open files": {State: Warning, Detail: "90 of 100"},
 		"certificates": {State: Wrong, Detail: "the first ends 1970-01-01"}, "configured files": {State: Wrong, Detail: "some cannot be used"},
 		"pinned memory": {State: Warning, Detail: "85 B of 100 B"},
 		"requests":      {State: Warning, Detail: "3 refused or ended at a limit since the start"},
