@@ -38,9 +38,6 @@ const WorkerUsers = settings.WorkerUsers
 // WorkerMemory is how long a host counts as a worker's after it was last seen as one, in milliseconds.
 const WorkerMemory = settings.WorkerMemory
 
-// WorkerSeen returns when SETTINGS|WORKERS last named a host, in milliseconds since 1970, or 0.
-func WorkerSeen(s *Settings, host string) int64 { return settings.WorkerSeen(s, host) }
-
 // DiskFull is the setting that says that the cluster is out of disk space.
 const DiskFull = settings.DiskFull
 
@@ -159,9 +156,6 @@ type WaitKind = exec.WaitKind
 
 // ErrReadOnly is the reply to a write while the cluster follows a primary.
 var ErrReadOnly = exec.ErrReadOnly
-
-// RunsScript reports whether a command runs a script.
-func RunsScript(c *Command) bool { return exec.RunsScript(c) }
 
 // Fingerprint returns a hash of a command's arguments after its name.
 func Fingerprint(args [][]byte) uint64 { return exec.Fingerprint(args) }

@@ -13,7 +13,6 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm"
-	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 	"github.com/trivetdb/trivet/fsm/spec"
 )
@@ -189,7 +188,7 @@ func (h *attacker) command() hostileCommand {
 		if h.out != nil && h.out.MatchString(c.Name) || !fsm.Lookup(c.Name).ArityOK(len(c.Args)) {
 			continue
 		}
-		if exec.RunsScript(fsm.Lookup(c.Name)) && h.IntN(8) == 0 {
+		if fsm.Lookup(c.Name).RunsScript() && h.IntN(8) == 0 {
 			return hostileCommand{"TX|AS", slices.Concat(fsmtest.Bulks("TX|AS", pick(h, []string{"u", "user:1", "default", "nobody"})), c.Args), nil}
 		}
 		return c

@@ -11,9 +11,6 @@ const KeyLayouts = settings.KeyLayouts
 // A QueueLimit bounds each of the queues that match a pattern.
 type QueueLimit = settings.QueueLimit
 
-// QueueLimitsOf returns the rules of both settings, in the order of their precedence. They must not be changed.
-func QueueLimitsOf(s *Settings) []QueueLimit { return settings.QueueLimitsOf(s) }
-
 // ReadQueueLimits returns the valid rules in a value of those settings.
 func ReadQueueLimits(text string) []QueueLimit { return settings.ReadQueueLimits(text) }
 

@@ -3,7 +3,6 @@ package fsm
 import (
 	"github.com/trivetdb/trivet/fsm/internal/commands/stream"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
-	"github.com/trivetdb/trivet/resp"
 )
 
 // Elements returns the kind of a key's value, as far as clients wait for it, and the
@@ -14,11 +13,6 @@ func (s *State) Elements(db int, key string, now int64) (kind WaitKind, n int) {
 		n = o.Length()
 	}
 	return kind, n
-}
-
-// WaitOf returns what a blocking command waits for, or the error reply to its arguments.
-func WaitOf(c *Command, args [][]byte) (w Wait, fail resp.Value) {
-	return exec.HandlerOf(c).Wait(args)
 }
 
 // Arrived reports whether key i of a WaitStream has a new entry.
@@ -43,7 +37,3 @@ func (s *State) Claimable(db int, w *Wait, now int64) int64 {
 func (s *State) ClaimableNow(db int, key string, w *Wait, now int64, limit int) (n int) {
 	return stream.ClaimableNow(&s.store.Keys.DBs[db], key, w, s.readAt(now), limit)
 }
-
-// Waits reports whether a command may block with these arguments. Some commands with the
-// Blocking flag only do so on request, others never do here.
-func Waits(c *Command, args [][]byte) bool { return exec.Waits(c, args) }

@@ -51,7 +51,7 @@ func newBlocked(s *session) *blocked {
 func (s *session) block(r *command.Row, args [][]byte, typed []bool) (v resp.Value, began time.Time, err error) {
 	s.feeds.ShowMonitors(r, args)
 	began = time.Now()
-	w, fail := fsm.WaitOf(r.Command, args)
+	w, fail := r.Command.Handler.Wait(args)
 	if fail.IsError() {
 		return fail, began, nil
 	}
@@ -64,7 +64,7 @@ func (s *session) block(r *command.Row, args [][]byte, typed []bool) (v resp.Val
 	b.Row, b.DB, b.typed, b.since = r, s.Who.DB, slices.Clone(typed), began
 	b.Args = s.call.keep(args)
 	b.resolveIDs()
-	w, _ = fsm.WaitOf(r.Command, b.Args) // its keys are parts of the arguments
+	w, _ = r.Command.Handler.Wait(b.Args) // its keys are parts of the arguments
 	if w.Timeout > 0 && w.Timeout < client.Forever.Milliseconds() {
 		b.Until = began.Add(time.Duration(w.Timeout) * time.Millisecond)
 	}

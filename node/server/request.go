@@ -189,7 +189,7 @@ func (s *session) dispatch(r *command.Row, args [][]byte, typed []bool) error {
 	}
 	to := routeOf(r.Flags, s.redirected())
 	switch {
-	case (to == toLog || to == toState) && fsm.Waits(r.Command, args):
+	case (to == toLog || to == toState) && r.Command.Waits(args):
 		to = toQueue
 	case to == toLog:
 		return s.write(r, args, typed)
@@ -204,7 +204,7 @@ func (s *session) dispatch(r *command.Row, args [][]byte, typed []bool) error {
 		switch {
 		case err != nil || addr != "":
 			return s.finish(r, args, start, errMoved(addr), err)
-		case !fsm.Waits(r.Command, args): // this node was elected meanwhile
+		case !r.Command.Waits(args): // this node was elected meanwhile
 			return s.write(r, args, typed)
 		}
 		to = toQueue

@@ -83,7 +83,7 @@ func effective(b *testing.B, requests []request) (kept []request) {
 			continue
 		}
 		v := m.apply(encode(r))[0]
-		blocks := !r.atomic && fsm.Waits(commandOf(r.commands[0]), r.commands[0]) && len(v.Elems) == 0 && v.Str == ""
+		blocks := !r.atomic && commandOf(r.commands[0]).Waits(r.commands[0]) && len(v.Elems) == 0 && v.Str == ""
 		if !blocks && !v.IsError() {
 			kept = append(kept, r)
 		}

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm"
-	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 	"github.com/trivetdb/trivet/fsm/spec"
 )
@@ -87,7 +86,7 @@ func TestEveryFlushIsAnAction(t *testing.T) {
 	harmless := []string{"SCRIPT|FLUSH", "SIMPLEDB|LFLUSH"} // a cache, and one key
 	for _, c := range fsm.Commands() {
 		changes := c.Flags&spec.Admin != 0 && c.Flags&spec.Internal == 0 || strings.Contains(c.Name, "FLUSH")
-		if changes && exec.HandlerOf(c).Describe == nil && !slices.Contains(harmless, c.Name) {
+		if changes && c.Handler.Describe == nil && !slices.Contains(harmless, c.Name) {
 			t.Errorf("%s has no Describe", c.Name)
 		}
 	}

@@ -73,7 +73,7 @@ func (tx *Tx) callRewritten(c *Command, args [][]byte) resp.Value {
 	if !v.IsError() && (s.Wrote(before) || c.Group == spec.Server || c.Group == spec.Scripting) {
 		meter := tx.Meter
 		tx.Meter = cost.Unlimited() // a replica must not change what a request is charged
-		c.handler.Rewrite(tx, args, v)
+		c.Handler.Rewrite(tx, args, v)
 		tx.Meter = meter
 	}
 	if r.Lossy && !v.IsError() {

@@ -14,7 +14,7 @@ type Command struct {
 	*spec.Row
 	Run func(tx *Tx, args [][]byte) resp.Value
 
-	handler Handler
+	Handler Handler // as it was registered
 }
 
 // A Func is the function of a command.
@@ -66,7 +66,7 @@ func Register(families ...Family) (added []*Command) {
 	}
 	for _, row := range spec.All() {
 		if h, ok := handlers[row.Name]; ok {
-			Table[row.Name] = &Command{Row: row, Run: Recorded(h.Run, h.Describe), handler: h}
+			Table[row.Name] = &Command{Row: row, Run: Recorded(h.Run, h.Describe), Handler: h}
 			added = append(added, Table[row.Name])
 		}
 	}
@@ -78,7 +78,7 @@ func Wraps(name []byte) bool { return string(name) == "TX|POP" || string(name) =
 
 // RunsScript reports whether a command runs a script. Only these need the user when they
 // are applied: nobody knows before which commands a script calls.
-func RunsScript(c *Command) bool {
+func (c *Command) RunsScript() bool {
 	return c != nil && c.Group == "scripting" && c.CountAt() > 0
 }
 
@@ -89,9 +89,6 @@ func (c *Command) Changes() bool { return c.Flags&spec.Write != 0 && c.Propagati
 // NoSubcommand is the function of container rows, which never run: the subcommand has a
 // row of its own.
 func NoSubcommand(*Tx, [][]byte) resp.Value { return errs.Syntax }
-
-// HandlerOf returns the code of a command. It is no method, since package fsm would publish that.
-func HandlerOf(c *Command) *Handler { return &c.handler }
 
 // MaxName bounds the names of commands that are converted to upper case, in bytes.
 const MaxName = 64

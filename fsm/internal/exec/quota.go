@@ -11,13 +11,13 @@ import (
 
 // Judged reports whether requests are judged by their Activity: in a shortage, and while any queue has a limit.
 func (tx *Tx) Judged() bool {
-	return tx.Short() || settings.QueueLimitsOf(tx.st.Settings) != nil
+	return tx.Short() || tx.st.Settings.QueueLimits() != nil
 }
 
 // Queues measures the queues of the selected database.
 func (tx *Tx) Queues() *quota.Gauge {
 	g := &quota.Gauge{
-		Rules: settings.QueueLimitsOf(tx.st.Settings), Layouts: settings.LayoutsOf(tx.st.Settings), Find: quota.ByLayouts,
+		Rules: tx.st.Settings.QueueLimits(), Layouts: settings.LayoutsOf(tx.st.Settings), Find: quota.ByLayouts,
 		DB: tx.DB, Keys: tx.Keys(), Now: tx.Now, Charge: tx.Charge,
 	}
 	if !tx.Has(level.KeyLayouts) {
@@ -30,7 +30,7 @@ func (tx *Tx) Queues() *quota.Gauge {
 func (tx *Tx) NoteActivity(c *Command, args [][]byte, reply *resp.Value) {
 	changes := tx.st.Keys.Changes()
 	tx.Activity.Add(changes, c.Row, args, reply)
-	if settings.QueueLimitsOf(tx.st.Settings) == nil || tx.Worker || tx.FromPrimary {
+	if tx.st.Settings.QueueLimits() == nil || tx.Worker || tx.FromPrimary {
 		return
 	}
 	if quota.Adds(c.Row, args) || tx.Has(level.KeyLayouts) && quota.Inserts(c.Row) {

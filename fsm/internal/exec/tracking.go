@@ -37,7 +37,7 @@ func (tx *Tx) ReadListener() func(key []byte) {
 		args = args[2:]
 	}
 	c := Lookup(string(args[0]))
-	if tx.Origin != s.Self || c == nil || c.Flags&spec.Read == 0 && !RunsScript(c) {
+	if tx.Origin != s.Self || c == nil || c.Flags&spec.Read == 0 && !c.RunsScript() {
 		return nil
 	}
 	reader := Fingerprint(args)
@@ -50,7 +50,7 @@ func (tx *Tx) ReadListener() func(key []byte) {
 // NoteReads reports the keys of a command that has run, if it only reads. For a script, the keys of
 // its calls count, and not those that it declares.
 func (tx *Tx) NoteReads(c *Command, args [][]byte) {
-	if tx.OnRead != nil && c.Flags&spec.Read != 0 && !RunsScript(c) {
+	if tx.OnRead != nil && c.Flags&spec.Read != 0 && !c.RunsScript() {
 		for _, at := range c.KeysOf(args) {
 			tx.OnRead(args[at])
 		}

@@ -16,11 +16,8 @@ type Wait struct {
 	MinIdle int64
 	// Destination is the list that the element is moved to, or nil. It is a part of the arguments.
 	Destination []byte
-	after       []value.StreamID // see IDsOf
+	After       []value.StreamID // of WaitStream, one for each key
 }
-
-// IDsOf points to the IDs of a WaitStream, one for each key. It is no field, since package fsm would publish that.
-func IDsOf(w *Wait) *[]value.StreamID { return &w.after }
 
 // A WaitKind is a kind of value that can be waited for.
 type WaitKind uint8
@@ -50,6 +47,6 @@ func WaitKindOf(o *keyspace.Object) WaitKind {
 
 // Waits reports whether a command may block with these arguments. Some commands with the
 // Blocking flag only do so on request, others never do here.
-func Waits(c *Command, args [][]byte) bool {
-	return c != nil && c.handler.Wait != nil && (c.handler.Blocks == nil || c.handler.Blocks(args))
+func (c *Command) Waits(args [][]byte) bool {
+	return c != nil && c.Handler.Wait != nil && (c.Handler.Blocks == nil || c.Handler.Blocks(args))
 }

@@ -136,7 +136,7 @@ func TestSetBackOfAnyState(t *testing.T) {
 		if !bytes.Equal(fsmtest.Encoded(t, fsmtest.Restored(t, m.State)), fsmtest.Encoded(t, twin.State)) {
 			t.Fatal("the copies differ")
 		}
-		if seen := fsm.WorkerSeen(m.State.Settings(), "10.0.0.1"); seen != m.State.Now() {
+		if seen := m.State.Settings().WorkerSeen("10.0.0.1"); seen != m.State.Now() {
 			t.Fatalf("at %d, a worker was last seen at %d", m.State.Now(), seen)
 		}
 	}

@@ -33,7 +33,7 @@ func feedKeep(tx *exec.Tx, args [][]byte) resp.Value {
 		return errFeedSyncing
 	case !s.Feeds():
 		startFeed(tx, replication.Position{})
-	case replication.Keep(&s.Feed, tx.Now):
+	case s.Feed.Keep(tx.Now):
 		tx.Propagate(s.TimeNote()...)
 	}
 	return resp.OK
@@ -43,17 +43,16 @@ func feedKeep(tx *exec.Tx, args [][]byte) resp.Value {
 // writes that replicas have. Their offsets then mean nothing, so the feed ends.
 func feedOpen(tx *exec.Tx, args [][]byte) resp.Value {
 	s, cluster := tx.Store(), string(args[1])
-	known := replication.ClusterOf(&s.Feed)
 	switch {
 	case !tx.Has(level.FeedIdentity) || cluster == "" || len(cluster) > maxClusterID:
 		return errs.Syntax
-	case *known != "" && *known != cluster:
+	case s.Feed.Cluster != "" && s.Feed.Cluster != cluster:
 		s.Recorder.CutOff()
 		return errFeedRecovered
 	}
 	v := feedKeep(tx, [][]byte{nil, nil})
 	if !v.IsError() {
-		*known = cluster
+		s.Feed.Cluster = cluster
 	}
 	return v
 }

@@ -220,7 +220,7 @@ func (p *playback) run(c *exec.Command, args [][]byte) resp.Value {
 	v := tx.Call(c, args)
 	tx.Settle(c, args)
 	tx.CountStored(c.Row, args, allocated)
-	args[0], p.ran = sent, p.ran || !v.IsError() || exec.RunsScript(c)
+	args[0], p.ran = sent, p.ran || !v.IsError() || c.RunsScript()
 	return v
 }
 

@@ -24,26 +24,22 @@ type Feed struct {
 	// Previous is the end of the stream that this one continues, after a promotion.
 	Previous Position
 
-	cluster string // the identity under which replicas have got it, from level 5 on; "" if not known
+	Cluster string // the identity under which replicas have got it, from level 5 on; "" if not known
 	keptAt  int64  // when a replica was last attached, in milliseconds since 1970
 }
 
-// NewFeed returns a feed that continues the stream that has ended at previous, if that has an ID. Like the next ones
-// it is a function, since package fsm would publish a method or a field.
+// NewFeed returns a feed that continues the stream that has ended at previous, if that has an ID.
 func NewFeed(id string, previous Position, now int64) Feed {
 	return Feed{Position: Position{id, previous.Offset}, Previous: previous, keptAt: now}
 }
 
 // Keep notes that a replica is attached, if a heartbeat is due, and reports whether it is.
-func Keep(f *Feed, now int64) (due bool) {
+func (f *Feed) Keep(now int64) (due bool) {
 	if due = now-f.keptAt >= minBeat; due {
 		f.keptAt = now
 	}
 	return due
 }
-
-// ClusterOf points to the identity of a feed.
-func ClusterOf(f *Feed) *string { return &f.cluster }
 
 // Effects are what an entry has added to the feed.
 type Effects struct {
@@ -80,7 +76,7 @@ func EncodeFeed(e *value.Encoder, f *Feed, at uint64) {
 	encodePosition(e, f.Position)
 	encodePosition(e, f.Previous)
 	if e.Uvarint(uint64(f.keptAt)); level.FeedIdentity.On(at) {
-		e.String(f.cluster)
+		e.String(f.Cluster)
 	}
 }
 
@@ -89,7 +85,7 @@ func DecodeFeed(d *value.Decoder, f *Feed, at uint64, now int64) {
 	again := f.ID != ""
 	*f = Feed{Position: decodePosition(d), Previous: decodePosition(d), keptAt: int64(d.Uvarint())}
 	if level.FeedIdentity.On(at) {
-		f.cluster = d.String()
+		f.Cluster = d.String()
 	}
 	if again || f.ID == "" || !level.Replication.On(at) || f.keptAt < 0 || f.keptAt > now {
 		d.Fail("invalid record of the replication stream")

@@ -87,7 +87,7 @@ var errScriptDenied = map[acl.Reason]resp.Value{
 // nothing is permitted.
 func txAs(tx *exec.Tx, args [][]byte) resp.Value {
 	c := exec.Lookup(string(args[2]))
-	if !exec.RunsScript(c) || !c.ArityOK(len(args)-2) {
+	if !c.RunsScript() || !c.ArityOK(len(args)-2) {
 		return errs.Syntax
 	}
 	tx.RunAs(string(args[1]))

@@ -149,7 +149,7 @@ func (h *scriptHost) admit(args [][]byte) (*exec.Command, *resp.Value) {
 	if h.refuses(c) {
 		return c, &errs.OOM
 	}
-	if c.Group == "stream" && h.tx.Has(level.BlockingInScripts) && !h.tx.Has(level.Redis8ScriptCalls) && exec.Waits(c, args) {
+	if c.Group == "stream" && h.tx.Has(level.BlockingInScripts) && !h.tx.Has(level.Redis8ScriptCalls) && c.Waits(args) {
 		return c, new(resp.Err("ERR " + string(args[0]) + " command is not allowed with BLOCK option from scripts"))
 	}
 	return c, nil

@@ -116,8 +116,8 @@ func amendQueueLimits(present, value string) string {
 	return cmp.Or(FormatQueueLimits(ReadQueueLimits(present+value[len(amends):])), Unset)
 }
 
-// QueueLimitsOf returns the rules that apply, in the order of their precedence.
-func QueueLimitsOf(s *Settings) []QueueLimit { return s.queues }
+// QueueLimits returns the rules of both settings, in the order of their precedence. They must not be changed.
+func (s *Settings) QueueLimits() []QueueLimit { return s.queues }
 
 // HasTooManyQueueLimits reports whether changes have added up to more than MaxQueueLimits.
 func HasTooManyQueueLimits(s *Settings) bool {

@@ -252,8 +252,7 @@ func Changes(before, after *Settings) (changes []string) {
 	return changes
 }
 
-// EventsOf returns the setting notify-keyspace-events. Like the next ones it is a function, since package fsm
-// would publish a method.
+// EventsOf returns the setting notify-keyspace-events.
 func EventsOf(s *Settings) notify.Events { return s.notify }
 
 // WorkOf returns the limits of a request.

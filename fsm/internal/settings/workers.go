@@ -45,7 +45,7 @@ func readWorkers(text string) map[string]int64 {
 }
 
 // WorkerSeen returns when a host was last seen as a worker's, in milliseconds since 1970, or 0.
-func WorkerSeen(s *Settings, host string) int64 { return s.workers[host] }
+func (s *Settings) WorkerSeen(host string) int64 { return s.workers[host] }
 
 // WithWorkers returns a copy in which the hosts were seen now. It forgets the oldest.
 func WithWorkers(s *Settings, hosts [][]byte, now int64) *Settings {

@@ -201,7 +201,7 @@ func unavailable(words [][]byte) resp.Value {
 	switch row := find(words); {
 	case len(words) == 0:
 		return spec.ErrorID("http-empty").Reply()
-	case row != nil && (fsm.Waits(fsm.Lookup(row.Name), words) || row.Flags&subscribes == subscribes || row.Name == "MONITOR"):
+	case row != nil && (fsm.Lookup(row.Name).Waits(words) || row.Flags&subscribes == subscribes || row.Name == "MONITOR"):
 		return spec.ErrorID("http-blocking").Reply()
 	}
 	return resp.Nil

@@ -157,7 +157,7 @@ func TestStreamWaitersRestored(t *testing.T) {
 	}
 	r, w := io.Pipe()
 	go func() { w.CloseWithError(state.Freeze().Encode(w)) }()
-	wait, _ := fsm.WaitOf(fsm.Lookup("XREAD"), [][]byte{[]byte("XREAD"), []byte("BLOCK"), []byte("0"), []byte("STREAMS"), []byte("s"), []byte("6")})
+	wait, _ := fsm.Lookup("XREAD").Handler.Wait([][]byte{[]byte("XREAD"), []byte("BLOCK"), []byte("0"), []byte("STREAMS"), []byte("s"), []byte("6")})
 	woken := 0
 	rd := m.streams.Add(3, wait, func(bool) { woken++ })
 	if err := m.Restore(r); err != nil || woken != 1 {

@@ -28,7 +28,7 @@ const processIDBytes = 36
 
 // IsPoll reports whether a command needs LimitPoll.
 func IsPoll(c *fsm.Command, args [][]byte) bool {
-	return len(args) > dispatchWanted && fsm.RunsScript(c) && string(args[dispatchKeys]) == "1" &&
+	return len(args) > dispatchWanted && c.RunsScript() && string(args[dispatchKeys]) == "1" &&
 		len(args[dispatchProcess]) == processIDBytes && string(args[dispatchAction]) == "fetch"
 }
 

@@ -15,7 +15,7 @@ import (
 
 // IgnoresFailedExec reports whether a transaction that begins with a command needs ErrorInside.
 func IgnoresFailedExec(c *fsm.Command, args [][]byte) bool {
-	script := fsm.RunsScript(c) && (string(args[2]) == "1" || string(args[2]) == "2") // BullMQ's have more keys, which may look alike
+	script := c.RunsScript() && (string(args[2]) == "1" || string(args[2]) == "2") // BullMQ's have more keys, which may look alike
 	if !script && c.Name != "ZADD" {
 		return false
 	}

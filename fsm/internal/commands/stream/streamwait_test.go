@@ -7,7 +7,6 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/internal/commands/stream"
-	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 )
 
@@ -29,12 +28,12 @@ func TestStreamWaits(t *testing.T) {
 	} {
 		args := lineArgs(line)
 		c, got := fsm.Lookup(string(args[0])), "no"
-		if fsm.Waits(c, args) {
-			w, fail := fsm.WaitOf(c, args)
+		if c.Waits(args) {
+			w, fail := c.Handler.Wait(args)
 			if fail.IsError() {
 				t.Errorf("%s: %s", line, fail.Str)
 			}
-			got = fmt.Sprintf("%d %s %d %s %d %v", w.Kind, w.Keys, w.Timeout, w.Group, w.Count, *exec.IDsOf(&w))
+			got = fmt.Sprintf("%d %s %d %s %d %v", w.Kind, w.Keys, w.Timeout, w.Group, w.Count, w.After)
 		}
 		if got != want {
 			t.Errorf("%s: %s, want %s", line, got, want)
@@ -86,7 +85,7 @@ func TestArrived(t *testing.T) {
 		{"s", "5", 0, true}, {"s", "5-1", 0, false}, {"s", "0", 0, true}, {"l", "0", 0, false}, {"none", "0", 0, false},
 		{"due", "0", 50, true}, {"due", "0", 51, false},
 	} {
-		w, _ := fsm.WaitOf(fsm.Lookup("XREAD"), lineArgs("XREAD BLOCK 0 STREAMS "+test.key+" "+test.id))
+		w, _ := fsm.Lookup("XREAD").Handler.Wait(lineArgs("XREAD BLOCK 0 STREAMS " + test.key + " " + test.id))
 		if got := s.Arrived(2, &w, 0, test.now); got != test.want {
 			t.Errorf("%+v: %v", test, got)
 		}

@@ -28,7 +28,7 @@ func waitForEntries(args [][]byte) (w exec.Wait, fail resp.Value) {
 		} else if !ok {
 			id = value.MaxStreamID
 		}
-		*exec.IDsOf(&w) = append(*exec.IDsOf(&w), id)
+		w.After = append(w.After, id)
 	}
 	return w, resp.Nil
 }
@@ -66,7 +66,7 @@ func readBlocks(args [][]byte) bool {
 // Arrived is fsm.State.Arrived for one database.
 func Arrived(db *keyspace.DB, w *exec.Wait, i int, now int64) bool {
 	st, ok := liveStream(db, w.Keys[i], now)
-	return ok && st.Size() > 0 && (*exec.IDsOf(w))[i].Less(st.Edge(true).ID)
+	return ok && st.Size() > 0 && w.After[i].Less(st.Edge(true).ID)
 }
 
 // Unread is fsm.State.Unread for one database.

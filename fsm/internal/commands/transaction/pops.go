@@ -63,7 +63,7 @@ const Untracked = math.MaxInt64
 const ScriptTakes = 2
 
 // Delivers reports whether fsm.Group.AddPop may wrap a command: it pops, or runs a script, which may pop.
-func Delivers(c *exec.Command) bool { return c.Pops || exec.RunsScript(c) || c.Name == "TX|AS" }
+func Delivers(c *exec.Command) bool { return c.Pops || c.RunsScript() || c.Name == "TX|AS" }
 
 // replyShows reports whether a reply has all that was popped.
 func replyShows(tx *exec.Tx, v resp.Value, popped []exec.Delivery) bool {

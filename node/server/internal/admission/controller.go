@@ -84,7 +84,7 @@ func (c *Controller) SetDiskFull(full bool) { c.diskFull.Store(full) }
 func (c *Controller) Scarce() bool { return c.diskFull.Load() || c.NearlyFull() }
 
 // limits reports whether a producer's next job might be refused.
-func (c *Controller) limits() bool { return fsm.QueueLimitsOf(c.Settings()) != nil || c.Scarce() }
+func (c *Controller) limits() bool { return c.Settings().QueueLimits() != nil || c.Scarce() }
 
 // HasWorker reports whether an IP address has taken a job lately, at any node.
 func (c *Controller) HasWorker(host string) bool { return c.hosts.has(host) }

@@ -53,7 +53,7 @@ func (h *hosts) leave(host string) {
 }
 
 func (h *hosts) age(host string) time.Duration {
-	return time.Since(time.UnixMilli(fsm.WorkerSeen(h.settings(), host)))
+	return time.Since(time.UnixMilli(h.settings().WorkerSeen(host)))
 }
 
 // has reports whether any member has a worker from a host, or had one lately.

@@ -34,7 +34,7 @@ func (r *Request) Add(c *fsm.Command, args [][]byte) {
 		r.bytes += len(arg)
 	}
 	r.sum = r.sum*31 + fsm.Fingerprint(args)
-	script := fsm.RunsScript(c)
+	script := c.RunsScript()
 	r.stores = r.stores || script || c.Flags&spec.DenyOOM != 0
 	r.mayTake = r.mayTake || script || c.MayTake(args)
 	r.produces = (r.produces || c.Pushes) && !r.mayTake

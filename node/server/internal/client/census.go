@@ -24,7 +24,7 @@ func (r *Registry) OwnCounts() resp.Value {
 		if b == nil || b.Row == nil {
 			continue
 		}
-		w, _ := fsm.WaitOf(b.Row.Command, b.Args)
+		w, _ := b.Row.Command.Handler.Wait(b.Args)
 		for _, key := range w.Keys {
 			name := binary.AppendUvarint(nil, uint64(b.DB))
 			digest := resp.Int(int64(xxhash.Sum64(append(name, key...))))

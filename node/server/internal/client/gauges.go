@@ -10,7 +10,6 @@ import (
 	"time"
 	"unsafe"
 
-	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/server/internal/budget"
 	"github.com/trivetdb/trivet/node/server/internal/command"
 	"github.com/trivetdb/trivet/node/server/internal/counters"
@@ -172,7 +171,7 @@ func (c *Conn) waitsFor() string {
 	if b == nil || b.Row == nil {
 		return ""
 	}
-	w, _ := fsm.WaitOf(b.Row.Command, b.Args)
+	w, _ := b.Row.Command.Handler.Wait(b.Args)
 	names := make([]string, 0, maxWaitsFor)
 	for _, key := range w.Keys[:min(len(w.Keys), maxWaitsFor)] {
 		names = append(names, url.QueryEscape(string(key[:min(len(key), maxKeyShown)])))

@@ -72,7 +72,7 @@ var parameters = map[string]parameter{
 	"port":                       func(p *Parameters) string { return backend.PortOf(p.RedisAddr) },
 	"proto-max-bulk-len":         constant(strconv.Itoa(resp.DefaultLimits.Bulk)),
 	"protected-mode":             func(p *Parameters) string { return yesOrNo(!p.Unprotected) },
-	fsm.QueueLimits:              func(p *Parameters) string { return fsm.FormatQueueLimits(fsm.QueueLimitsOf(p.Settings.Load())) },
+	fsm.QueueLimits:              func(p *Parameters) string { return fsm.FormatQueueLimits(p.Settings.Load().QueueLimits()) },
 	"requirepass":                hiddenPassword,
 	"save":                       constant(""),
 	fsm.SentinelName:             constant(""),
