@@ -136,17 +136,11 @@ type Flow = exec.Flow
 // A Panic is a bug of trivet that ended a command without effect.
 type Panic = exec.Panic
 
-// A Refused is a call that a script's user was denied, for ACL LOG.
-type Refused = exec.Refused
-
 // Lookups count the keys that a read found and missed.
 type Lookups = exec.Lookups
 
 // Calls count the commands that scripts have called, for the statistics of the node whose clients ran them.
 type Calls = exec.Calls
-
-// A CallCount has the calls of one command.
-type CallCount = exec.CallCount
 
 // A Wait is what a blocking command waits for: an element in one of the keys.
 type Wait = exec.Wait

@@ -10,23 +10,7 @@ import (
 )
 
 // Eviction says where a node keeps cold data, and how much memory it has.
-type Eviction struct {
-	Store value.ColdStore // nil keeps everything in memory
-	// Memory is the node's, in bytes. With 0 everything is evicted at once, which is for tests.
-	Memory int
-	// Pin is called for each frozen view, and keeps the segments that exist until the function that it
-	// returns is called. It may be nil.
-	Pin func() (release func())
-	// Tight reports whether the real heap asks for everything to be evicted, whatever the estimates say. It must
-	// be cheap, and may be nil.
-	Tight func() bool
-	// DiskRoom returns how many more bytes the disk can take. Each snapshot has the resident data, so less stays
-	// resident if that is little. It must be cheap, and may be nil.
-	DiskRoom func() int
-	// Copied is called within a command each time that changes may have copied a 64th of the memory. Frozen views
-	// keep the originals. It may block, and may be nil.
-	Copied func()
-}
+type Eviction keyspace.Evictor
 
 // ResidentShare is the part of a node's memory that resident data always get.
 const ResidentShare = keyspace.ResidentShare
@@ -56,19 +40,19 @@ func (s *State) Pressure() Pressure {
 }
 
 // A Pass visits the keys once, in slices between entries, and evicts what is over budget.
-type Pass keyspace.Pass
+type Pass = keyspace.Pass
 
 // NewPass returns a pass that relieves the present pressure. Ahead of a snapshot it also takes what is
 // due to be evicted later, so that this is written only once. Sparse may be nil; see value.Spiller.
 func (s *State) NewPass(snapshot bool, sparse func(*value.Segment) bool) *Pass {
-	return (*Pass)(s.store.Keys.NewPass(snapshot, sparse))
+	return s.store.Keys.NewPass(snapshot, sparse)
 }
 
 // NewYieldingPass returns a pass that makes room for a read that has ended with Crowded.
-func (s *State) NewYieldingPass() *Pass { return (*Pass)(s.store.Keys.NewYieldingPass()) }
+func (s *State) NewYieldingPass() *Pass { return s.store.Keys.NewYieldingPass() }
 
 // NewStoringPass returns a pass that stores new blocks of keys, so that an image can refer to them.
-func (s *State) NewStoringPass() *Pass { return (*Pass)(s.store.Keys.NewStoringPass()) }
+func (s *State) NewStoringPass() *Pass { return s.store.Keys.NewStoringPass() }
 
 // yield makes room for the largest request that an entry may have.
 func (s *State) yield() {
@@ -81,7 +65,7 @@ func (s *State) yield() {
 // Evict goes on with a pass for about so many bytes of work, and reports whether it is done. Like Apply it
 // needs exclusive access to the state.
 func (s *State) Evict(p *Pass, work int) (done bool) {
-	if done = s.store.Keys.Evict((*keyspace.Pass)(p), work); !s.store.Keys.Undo.Recording() {
+	if done = s.store.Keys.Evict(p, work); !s.store.Keys.Undo.Recording() {
 		s.window.end(s)
 	}
 	return done

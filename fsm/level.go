@@ -4,9 +4,6 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/level"
 )
 
-// A Feature is behaviour that is off until the cluster has some level. docs/levels.md lists them all.
-type Feature = level.Feature
-
 // The features that code outside the state machine asks for.
 var (
 	FeatureFingerprints   = level.Fingerprints

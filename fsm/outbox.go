@@ -88,7 +88,7 @@ func (s *State) TakeDeleted() []string {
 }
 
 // TakeRefusals returns the denied calls since the last call.
-func (s *State) TakeRefusals() []Refused {
+func (s *State) TakeRefusals() []exec.Refused {
 	refused := s.store.Refused
 	s.store.Refused = nil
 	return refused

@@ -71,9 +71,6 @@ func (s *Set) Add(member string) bool {
 	return true
 }
 
-// Remove deletes member and reports whether it was there.
-func (s *Set) Remove(member string) bool { return s.Dict.Remove(member) }
-
 // Search returns the steps of looking for a member of n bytes.
 func (s *Set) Search(n int) int {
 	if s.ints {

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 )
 
@@ -17,13 +18,13 @@ func TestCalls(t *testing.T) {
 	}
 	run("redis.call('SET', 'a', '1'); redis.pcall('LPUSH', 'a', 'x'); return redis.pcall('GET')")
 	c := m.State.TakeCalls()
-	if n := *c.Commands[fsm.Lookup("SET")]; n != (fsm.CallCount{Run: 1}) {
+	if n := *c.Commands[fsm.Lookup("SET")]; n != (exec.CallCount{Run: 1}) {
 		t.Errorf("SET: %+v", n)
 	}
-	if n := *c.Commands[fsm.Lookup("LPUSH")]; n != (fsm.CallCount{Run: 1, Failed: 1}) {
+	if n := *c.Commands[fsm.Lookup("LPUSH")]; n != (exec.CallCount{Run: 1, Failed: 1}) {
 		t.Errorf("LPUSH: %+v", n)
 	}
-	if n := *c.Commands[fsm.Lookup("GET")]; n != (fsm.CallCount{Rejected: 1}) || c.Errors["WRONGTYPE"] != 1 || c.Errors["ERR"] != 0 {
+	if n := *c.Commands[fsm.Lookup("GET")]; n != (exec.CallCount{Rejected: 1}) || c.Errors["WRONGTYPE"] != 1 || c.Errors["ERR"] != 0 {
 		t.Errorf("GET: %+v, errors %v", n, c.Errors)
 	}
 	m.State.Count(fsm.Origin{ID: fsmtest.Origin.ID, Life: fsmtest.Origin.Life + 1})
@@ -36,12 +37,12 @@ func TestCalls(t *testing.T) {
 	m.State.TakeCalls()
 	run("redis.call('SET', 'b', '" + strings.Repeat("x", 1000) + "'); while true do redis.call('INCR', 'a') end") // ends at a bound, and the entry begins again
 	run("return redis.call('GET', 'a')")
-	if c := m.State.TakeCalls(); c.Commands[fsm.Lookup("INCR")] != nil || *c.Commands[fsm.Lookup("GET")] != (fsm.CallCount{Run: 1}) {
+	if c := m.State.TakeCalls(); c.Commands[fsm.Lookup("INCR")] != nil || *c.Commands[fsm.Lookup("GET")] != (exec.CallCount{Run: 1}) {
 		t.Errorf("calls that have no effect: %v", c.Commands)
 	}
 	var calls fsm.Calls
 	m.State.Read(fsm.Request{Command: fsm.Lookup("EVAL_RO"), Args: [][]byte{nil, []byte("return redis.call('GET', 'a')"), []byte("0")}, Calls: &calls})
-	if n := calls.Commands[fsm.Lookup("GET")]; n == nil || *n != (fsm.CallCount{Run: 1}) {
+	if n := calls.Commands[fsm.Lookup("GET")]; n == nil || *n != (exec.CallCount{Run: 1}) {
 		t.Errorf("of a read: %v", calls.Commands)
 	}
 }

@@ -11,12 +11,21 @@ import (
 // An Evictor says where cold data go, and how much memory there is. Each node decides for itself what is
 // cold, so nothing here may touch a revision or anything else that is replicated.
 type Evictor struct {
-	Store    value.ColdStore // nil keeps everything in memory
-	Memory   int             // bytes; with 0 everything is evicted at once
-	Pin      func() (release func())
-	Tight    func() bool // whether the real heap leaves no budget; may be nil
-	DiskRoom func() int  // may be nil
-	Copied   func()      // may be nil
+	Store value.ColdStore // nil keeps everything in memory
+	// Memory is the node's, in bytes. With 0 everything is evicted at once, which is for tests.
+	Memory int
+	// Pin is called for each frozen view, and keeps the segments that exist until the function that it
+	// returns is called. It may be nil.
+	Pin func() (release func())
+	// Tight reports whether the real heap asks for everything to be evicted, whatever the estimates say. It must
+	// be cheap, and may be nil.
+	Tight func() bool
+	// DiskRoom returns how many more bytes the disk can take. Each snapshot has the resident data, so less stays
+	// resident if that is little. It must be cheap, and may be nil.
+	DiskRoom func() int
+	// Copied is called within a command each time that changes may have copied a 64th of the memory. Frozen views
+	// keep the originals. It may block, and may be nil.
+	Copied func()
 }
 
 const (
