@@ -157,8 +157,8 @@ func decodeParts(tx *Tx, space keyspace.Space, how []byte) (_ *State, fail resp.
 	case err != nil: // the node that received the parts could decode them, so it is a newer version
 		tx.Fault = fmt.Errorf("a state that was restored: %w", err)
 		return nil, resp.Nil
-	case !tx.Has(level.NewerValues) && from.hasNewerValue(),
-		!tx.Has(level.NewestValues) && (from.store.Functions.Len(true) > 0 || from.hasExtendedStreams()):
+	case !tx.Has(level.NewerValues) && from.holds((*keyspace.Object).HasNewerValue),
+		!tx.Has(level.NewestValues) && (from.store.Functions.Len(true) > 0 || from.holds(isExtendedStream)):
 		return nil, errLoadLevel
 	case tx.Has(level.KeptLibraries) && !overKeys(tx, how) && !from.store.Functions.Covers(&s.Functions):
 		return nil, errLoadLibraries
@@ -166,11 +166,11 @@ func decodeParts(tx *Tx, space keyspace.Space, how []byte) (_ *State, fail resp.
 	return from, resp.Nil
 }
 
-// hasNewerValue reports whether there are values that are only known from level 3 on.
-func (s *State) hasNewerValue() bool {
+// holds reports whether match is true for any of the state's objects.
+func (s *State) holds(match func(*keyspace.Object) bool) bool {
 	for i := range s.store.Keys.DBs {
 		for o := range s.store.Keys.DBs[i].All() {
-			if o.HasNewerValue() {
+			if match(o) {
 				return true
 			}
 		}
@@ -178,16 +178,9 @@ func (s *State) hasNewerValue() bool {
 	return false
 }
 
-// hasExtendedStreams reports whether there are streams that need level 4.
-func (s *State) hasExtendedStreams() bool {
-	for i := range s.store.Keys.DBs {
-		for o := range s.store.Keys.DBs[i].All() {
-			if o.Kind == keyspace.Stream && o.Value().(*value.Stream).Extended() {
-				return true
-			}
-		}
-	}
-	return false
+// isExtendedStream reports whether o is a stream that needs level 4.
+func isExtendedStream(o *keyspace.Object) bool {
+	return o.Kind == keyspace.Stream && o.Value().(*value.Stream).Extended()
 }
 
 func loadDrop(tx *Tx, args [][]byte) resp.Value {

@@ -6,29 +6,25 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 )
 
-// TakeActions returns the actions that have taken effect since the last call.
-func (s *State) TakeActions() []Action {
-	actions := s.store.Actions
-	s.store.Actions = nil
-	return actions
+// take returns a part of the outbox, and leaves it empty.
+func take[T any](part *T) T {
+	var empty T
+	taken := *part
+	*part = empty
+	return taken
 }
 
+// TakeActions returns the actions that have taken effect since the last call.
+func (s *State) TakeActions() []Action { return take(&s.store.Actions) }
+
 // TakeMessages returns the messages since the last call.
-func (s *State) TakeMessages() []Message {
-	m := s.store.Messages
-	s.store.Messages = nil
-	return m
-}
+func (s *State) TakeMessages() []Message { return take(&s.store.Messages) }
 
 // Listen says whether to collect signals. Only a node with blocked clients needs them.
 func (s *State) Listen(on bool) { s.store.Listens = on }
 
 // TakeSignals returns the signals since the last call.
-func (s *State) TakeSignals() []Signal {
-	signals := s.store.Signals
-	s.store.Signals = nil
-	return signals
-}
+func (s *State) TakeSignals() []Signal { return take(&s.store.Signals) }
 
 // Track says whether to collect changed keys. Only a node with tracking clients needs
 // them.
@@ -73,36 +69,20 @@ func (s *State) TakeFlows() []Flow {
 }
 
 // TakePanics returns the panics of commands since the last call.
-func (s *State) TakePanics() []Panic {
-	panics := s.store.Panics
-	s.store.Panics = nil
-	return panics
-}
+func (s *State) TakePanics() []Panic { return take(&s.store.Panics) }
 
 // TakeDeleted returns the users that were deleted since the last call. They may have been
 // created again since.
-func (s *State) TakeDeleted() []string {
-	deleted := s.store.Deleted
-	s.store.Deleted = nil
-	return deleted
-}
+func (s *State) TakeDeleted() []string { return take(&s.store.Deleted) }
 
 // TakeRefusals returns the denied calls since the last call.
-func (s *State) TakeRefusals() []exec.Refused {
-	refused := s.store.Refused
-	s.store.Refused = nil
-	return refused
-}
+func (s *State) TakeRefusals() []exec.Refused { return take(&s.store.Refused) }
 
 // Count sets the origin whose scripts' calls are counted.
 func (s *State) Count(own Origin) { s.store.Self = own }
 
 // TakeCalls returns the calls since it was last called.
-func (s *State) TakeCalls() Calls {
-	c := s.store.Calls
-	s.store.Calls = Calls{}
-	return c
-}
+func (s *State) TakeCalls() Calls { return take(&s.store.Calls) }
 
 // Effects returns those of the last entry.
 func (s *State) Effects() Effects { return s.store.Recorder.Effects() }

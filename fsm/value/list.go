@@ -449,10 +449,7 @@ func (l *List) EachBack(i int, f func(i int, s string) bool) { l.Walk(i, true, n
 // Walk is Each or EachBack. Before, unless it is nil, is told the size of each large element before that is loaded,
 // whether or not it is cold.
 func (l *List) Walk(i int, back bool, before func(bytes int), f func(i int, s string) bool) {
-	step := 1
-	if back {
-		step = -1
-	}
+	step := direction(back)
 	for i >= 0 && i < l.n {
 		p, c, at := l.locate(i)
 		pg := l.pages[p]
