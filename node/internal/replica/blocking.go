@@ -40,7 +40,7 @@ func (b *Blocking) open(origin fsm.Origin, g *consensus.Group, m *machine, route
 }
 
 func (b *Blocking) start(tasks *task.Group) {
-	tasks.Go(func(ctx context.Context) { b.waiters.Run(ctx.Done()) })
+	tasks.Go(b.waiters.Run)
 	tasks.Go(func(ctx context.Context) {
 		<-ctx.Done()
 		b.machine.dispatcher.Stop()

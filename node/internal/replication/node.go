@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"log/slog"
@@ -69,18 +70,8 @@ func (f readerFunc) Read(b []byte) (int, error) { return f(b) }
 
 // pump copies until either side fails. It returns io.EOF at the end of the source.
 func pump(to io.Writer, from io.Reader) error {
-	buf := make([]byte, copySize)
-	for {
-		n, err := from.Read(buf)
-		if n > 0 {
-			if _, err := to.Write(buf[:n]); err != nil {
-				return err
-			}
-		}
-		if err != nil {
-			return err
-		}
-	}
+	_, err := io.CopyBuffer(to, from, make([]byte, copySize))
+	return cmp.Or(err, io.EOF)
 }
 
 func appendCommand(dst []byte, words ...string) []byte {

@@ -180,14 +180,8 @@ func (w *Waiters) woken(m *Wakeups, wakeup wakeup) *Waiter {
 	return c
 }
 
-// Run reports to the leader until stop is closed.
-func (w *Waiters) Run(stop <-chan struct{}) {
-	ctx, cancel := context.WithCancel(context.Background())
-	defer cancel()
-	go func() {
-		<-stop
-		cancel()
-	}()
+// Run reports to the leader until ctx ends.
+func (w *Waiters) Run(ctx context.Context) {
 	check := time.NewTimer(tick.Until(checkPeriod))
 	defer check.Stop()
 	var under context.Context // the reign that the epoch is for

@@ -11,14 +11,16 @@ import (
 
 // A report that fails is due again at once. That must not keep Run going when the node stops.
 func TestRunStopsWhileReportsFail(t *testing.T) {
-	leaders, stop, done := lead.NewTracker(), make(chan struct{}), make(chan struct{})
+	leaders, done := lead.NewTracker(), make(chan struct{})
+	running, stop := context.WithCancel(t.Context())
+	defer stop()
 	leaders.Set(lead.Leader{ID: "a", Addr: "a:1"})
 	sent := 0
 	w := NewWaiters(WaitersConfig{Leaders: leaders, Send: func(ctx context.Context, _ lead.Leader, _ *Report) (Answer, error) {
 		if sent++; sent == 1 {
-			close(stop)
+			stop()
 		} else if sent == 100 {
-			t.Error("Run goes on after stop is closed")
+			t.Error("Run goes on after its context has ended")
 			runtime.Goexit()
 		}
 		<-ctx.Done()
@@ -27,7 +29,7 @@ func TestRunStopsWhileReportsFail(t *testing.T) {
 	w.Add(0, fsm.Wait{Keys: [][]byte{[]byte("q")}}, func(bool) {})
 	go func() {
 		defer close(done)
-		w.Run(stop)
+		w.Run(running)
 	}()
 	<-done
 }
