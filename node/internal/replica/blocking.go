@@ -63,7 +63,7 @@ func (b *Blocking) Queue(db int, w fsm.Wait, wake func(wrongType bool)) backend.
 	if !w.Claims {
 		return place
 	}
-	return b.machine.claimers.Add(place, db, w)
+	return b.machine.claimers.Add(place)
 }
 
 // AwaitTaken waits, for takeTimeout at most, until the clients blocked on a key have popped

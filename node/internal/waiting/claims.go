@@ -22,21 +22,16 @@ const (
 // the client is woken from this node's own state, like those of StreamWaiters.
 type Claimer struct {
 	*Waiter
+	among *Claimers
 	left  chan struct{}
-	leave *func() // removes it from its Claimers; may be nil. A pointer keeps the type comparable.
+	woken bool // by its Claimers, whose mu guards it
 }
 
-// Claim has a waiter look for what it can claim until it leaves. Next returns in how many
-// milliseconds there may be something, 0 for now.
-func Claim(w *Waiter, next func() int64) *Claimer {
-	c := &Claimer{Waiter: w, left: make(chan struct{})}
-	go c.run(next)
-	return c
-}
-
-func (c *Claimer) run(next func() int64) {
+// run looks for what the client can claim, until it leaves.
+func (c *Claimer) run() {
 	for {
-		ms := next()
+		var ms int64 // until there may be something
+		c.among.view(func(s *fsm.State) { ms = s.Claimable(c.db, &c.wait, c.among.now()) })
 		if ms == 0 {
 			c.wake(false)
 		}
@@ -53,9 +48,7 @@ func (c *Claimer) run(next func() int64) {
 func (c *Claimer) Leave() {
 	close(c.left)
 	c.Waiter.Leave()
-	if c.leave != nil {
-		(*c.leave)()
-	}
+	c.among.remove(c)
 }
 
 // Claimers are the clients of this node in XREADGROUP with CLAIM. When entries are released, it wakes
@@ -67,53 +60,41 @@ type Claimers struct {
 	count atomic.Int64
 
 	mu   task.HotMutex // guards what follows
-	keys map[key][]*claim
-}
-
-// A claim is what one client waits for.
-type claim struct {
-	wait  fsm.Wait
-	wake  func(wrongType bool)
-	woken bool // by its Claimers, whose mu guards it
+	keys map[key][]*Claimer
 }
 
 // NewClaimers returns Claimers that look at the state by view.
 func NewClaimers(view func(func(*fsm.State)), now func() int64) *Claimers {
-	return &Claimers{view: view, now: now, keys: map[key][]*claim{}}
+	return &Claimers{view: view, now: now, keys: map[key][]*Claimer{}}
 }
 
 // Len returns how many clients wait.
 func (cs *Claimers) Len() int { return int(cs.count.Load()) }
 
-// Add is Claim for a waiter that is also woken when entries are released.
-func (cs *Claimers) Add(w *Waiter, db int, wait fsm.Wait) *Claimer {
-	cl := &claim{wait: wait, wake: w.wake}
+// Add has a waiter also woken for what it can claim, until it leaves.
+func (cs *Claimers) Add(w *Waiter) *Claimer {
+	cl := &Claimer{Waiter: w, among: cs, left: make(chan struct{})}
 	cs.mu.Lock()
-	for _, name := range wait.Keys {
-		k := key{db, string(name)}
+	for _, name := range cl.wait.Keys {
+		k := key{cl.db, string(name)}
 		if all := cs.keys[k]; len(all) == 0 || all[len(all)-1] != cl { // it may name a key twice
 			cs.keys[k] = append(all, cl)
 		}
 	}
 	cs.mu.Unlock()
 	cs.count.Add(1) // before the first look, so that either the look or a signal finds a release
-	c := Claim(w, func() (ms int64) {
-		cs.view(func(s *fsm.State) { ms = s.Claimable(db, &cl.wait, cs.now()) })
-		return ms
-	})
-	leave := func() { cs.remove(db, cl) }
-	c.leave = &leave
-	return c
+	go cl.run()
+	return cl
 }
 
 // remove forgets a client. If it was woken, it may have left entries for the next ones.
-func (cs *Claimers) remove(db int, cl *claim) {
+func (cs *Claimers) remove(cl *Claimer) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	cs.count.Add(-1)
 	for _, name := range cl.wait.Keys {
-		k := key{db, string(name)}
-		cs.keys[k] = slices.DeleteFunc(cs.keys[k], func(other *claim) bool { return other == cl })
+		k := key{cl.db, string(name)}
+		cs.keys[k] = slices.DeleteFunc(cs.keys[k], func(other *Claimer) bool { return other == cl })
 		if len(cs.keys[k]) == 0 {
 			delete(cs.keys, k)
 		} else if cl.woken {
