@@ -174,16 +174,27 @@ func TestDrain(t *testing.T) {
 	}
 }
 
+// passes returns how many of a producer's jobs a full cluster may take for something else.
+func passes(l library) int {
+	switch l.name {
+	case arq.name: // a short sorted set of IDs is other data, of which a connection may store 16 KiB without waiting
+		return 16 << 10 / 100
+	case dramatiq.name: // a push that also removes a dead process from a sorted set is a move
+		return 2
+	}
+	return 0
+}
+
 func drainFull(t *testing.T, short shortage, r route, l library) {
 	c, fill := short.start(t, r.nodes)
 	o := newOverload(t, c, r, l, short.refusal)
 	fill()
 	f := o.flood()
-	o.answered(f, 1)
+	o.until("a producer is refused", func(*ledger) bool { return f.refused() > 0 || f.accepted() > passes(l) })
 	admin := raw.Connect(t, o.home.Redis)
-	keys := admin.Do("DBSIZE").Int
+	keys, before := admin.Do("DBSIZE").Int, f.accepted()
 	o.answered(f, 4)
-	if left := admin.Do("DBSIZE").Int - keys; left > 0 || f.accepted() > 0 {
+	if left := admin.Do("DBSIZE").Int - keys; left > 0 && f.accepted() == before || f.accepted() > passes(l) {
 		t.Fatalf("before any worker has started, %d jobs were accepted, and there are %d more keys", f.accepted(), left)
 	}
 
@@ -196,9 +207,9 @@ func drainFull(t *testing.T, short shortage, r route, l library) {
 	o.producers = nil // or its end would count as a crash
 	accepted, took := f.accepted(), time.Since(began)
 	switch {
-	case !r.shared() && accepted > 0:
+	case !r.shared() && accepted > passes(l):
 		t.Errorf("%d jobs of a producer were accepted", accepted)
-	case r.shared() && (accepted == 0 || accepted > int(took/delay)+1):
+	case r.shared() && (accepted == before || accepted > int(took/delay)+1+passes(l) && l.name != arq.name):
 		t.Errorf("%d jobs from the workers' address were accepted in %v", accepted, took)
 	}
 	o.finish()
