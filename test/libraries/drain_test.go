@@ -174,15 +174,22 @@ func TestDrain(t *testing.T) {
 	}
 }
 
-// passes returns how many of a producer's jobs a full cluster may take for something else.
-func passes(l library) int {
-	switch l.name {
-	case arq.name: // a short sorted set of IDs is other data, of which a connection may store 16 KiB without waiting
-		return 16 << 10 / 100
-	case dramatiq.name: // a push that also removes a dead process from a sorted set is a move
-		return 2
+// moves returns how many of a producer's jobs may count as moved, which no limit refuses. A push of dramatiq
+// sometimes also removes dead processes from a sorted set, and a test leaves four.
+func moves(l library) int {
+	if l.name == dramatiq.name {
+		return 4
 	}
 	return 0
+}
+
+// passes returns how many of a producer's jobs a full cluster may take for something else. To it, arq's short sorted
+// set of IDs is other data, of which a connection may store 16 KiB without waiting. A job has its ID twice.
+func passes(l library) int {
+	if l.name == arq.name {
+		return 16 << 10 / 64
+	}
+	return moves(l)
 }
 
 func drainFull(t *testing.T, short shortage, r route, l library) {
@@ -215,7 +222,7 @@ func drainFull(t *testing.T, short shortage, r route, l library) {
 	o.finish()
 }
 
-// TestDrainPaused resumes a queue in a full cluster, from a host without workers.
+// TestDrainPaused has trivet resume a queue in a full cluster, from a host without workers.
 func TestDrainPaused(t *testing.T) {
 	for _, l := range actionLibraries {
 		if !l.pauses {
@@ -231,10 +238,6 @@ func TestDrainPaused(t *testing.T) {
 			a.expect(jobCounts{Waiting: 1})
 			a.act(queues.Pause, "")
 			a.expect(jobCounts{Waiting: 1, Paused: true})
-			if strings.HasPrefix(l.name, "bullmq") {
-				a.ask("resume")
-				a.expect(jobCounts{Waiting: 1})
-			}
 			if err := a.redis.LPush(t.Context(), "other", "job").Err(); !redis.HasErrorPrefix(err, "OOM") {
 				t.Errorf("a producer on that host: %v", err)
 			}

@@ -34,7 +34,7 @@ func drainLimited(t *testing.T, r route, l library) {
 	setLimit(t, c, name, limit)
 	f := o.flood()
 	o.answered(f, 4)
-	if f.accepted() > 0 {
+	if f.accepted() > moves(l) {
 		t.Fatalf("before any worker has started, %d jobs were accepted", f.accepted())
 	}
 	o.startWorkers()
@@ -51,9 +51,9 @@ func drainLimited(t *testing.T, r route, l library) {
 	o.answered(f, 4)
 	took := time.Since(began)
 	switch {
-	case !r.shared() && f.accepted() != limit:
+	case !r.shared() && (f.accepted() < limit || f.accepted() > limit+moves(l)):
 		t.Errorf("an empty queue took %d jobs, with a limit of %d", f.accepted(), limit)
-	case r.shared() && (f.refused() > 0 || f.accepted()-before > int(took/delay)+2):
+	case r.shared() && (f.refused() > 0 || f.accepted()-before > int(took/delay)+2+moves(l)):
 		t.Errorf("beyond the limit, %d jobs from the workers' address were accepted in %v, and %d refused", f.accepted()-before, took, f.refused())
 	}
 }
