@@ -23,6 +23,7 @@ func TestPermits(t *testing.T) {
 		c.accepts("BRPOP q 0", "LMOVE q active LEFT RIGHT", "lua ZREM later x; LPUSH q x; HSET job:x state waiting", "HSET job:a data 2", "DEL old")
 		c.refuses("LPUSH q f", "HSET worker:1 state idle")
 		c.accepts("borrow HSET worker:1 state idle", "borrow SET result 1", "borrow ZADD running 1 f", "borrow DEL r; LPUSH r 1; PEXPIRE r 1000")
+		c.accepts("borrow lua HDEL meta paused; XADD events * e resumed")
 		c.refuses("borrow LPUSH q f", "borrow SADD queues q; LPUSH q f", "borrow lua XADD s * k v")
 		c.accepts("worker LPUSH q 1 2 3", "worker lua LPUSH q 1; LPUSH q 2", "worker SET plain v")
 	})

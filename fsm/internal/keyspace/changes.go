@@ -84,6 +84,11 @@ func (u *Change) Lengths() (k Kind, before, now int) {
 	return u.object.Kind, u.length, u.object.Length()
 }
 
+// HasGroup reports whether the object is a stream with a consumer group.
+func (u *Change) HasGroup() bool {
+	return u.object.Kind == Stream && u.object.Value().(*value.Stream).Groups.Len() > 0
+}
+
 // Key returns that of the object.
 func (u *Change) Key() string { return u.object.Key }
 

@@ -20,6 +20,7 @@ const MaxName = 100
 // An Activity is what a request has done to queues. It is only recorded during a shortage, and while queues have limits.
 type Activity struct {
 	Strict bool  // the level judges all that pins memory
+	groups bool  // only a stream with a group holds jobs
 	Before usage // of the resources
 	Stores bool  // it has run a command that may grow the data
 	Writes bool  // it has run any write of a client, if it is Strict
@@ -39,7 +40,7 @@ type Activity struct {
 
 // NewActivity starts to record what a request does. Single says that it is a single command that may store data.
 func NewActivity(g Gauges, single bool) Activity {
-	a := Activity{Strict: g.Has(level.PinnedGrowth), Payload: single}
+	a := Activity{Strict: g.Has(level.PinnedGrowth), groups: g.Has(level.Permits), Payload: single}
 	for r := range resourceCount {
 		a.Before[r] = g.Used(r)
 	}
@@ -87,7 +88,7 @@ func (a *Activity) Add(changes []keyspace.Change, c *spec.Row, args [][]byte, re
 		a.Queued++
 		return
 	case spec.AddsEntry: // its trimming takes no job, and may hide that the stream got an entry
-		if HasWord(args[2:min(len(args), 5)], "MAXLEN") {
+		if HasWord(args[2:min(len(args), 5)], "MAXLEN") || a.groups && !changes[len(changes)-1].HasGroup() {
 			a.Noted++
 		} else {
 			a.Filed++
