@@ -81,7 +81,7 @@ const lookalikes = `
 // TestConformance checks each adapter of package queues against its library: the counts are the library's own, in
 // the list and by name, and nothing else is listed.
 func TestConformance(t *testing.T) {
-	pool := cluster.Start(t, 1).Nodes[0].Client()
+	pool := cluster.Start(t, 1, "--worker-users", "nobody").Nodes[0].Client() // so that limits refuse a host that has taken jobs
 	defer pool.Close()
 	conn := pool.Conn()
 	do := func(ctx context.Context, args ...any) (any, error) {
