@@ -222,7 +222,7 @@ func drainFull(t *testing.T, short shortage, r route, l library) {
 	o.finish()
 }
 
-// TestDrainPaused has trivet resume a queue in a full cluster, from a host without workers.
+// TestDrainPaused resumes a queue in a full cluster, from a host without workers.
 func TestDrainPaused(t *testing.T) {
 	for _, l := range actionLibraries {
 		if !l.pauses {
@@ -238,6 +238,10 @@ func TestDrainPaused(t *testing.T) {
 			a.expect(jobCounts{Waiting: 1})
 			a.act(queues.Pause, "")
 			a.expect(jobCounts{Waiting: 1, Paused: true})
+			if strings.HasPrefix(l.name, "bullmq") {
+				a.ask("resume")
+				a.expect(jobCounts{Waiting: 1})
+			}
 			if err := a.redis.LPush(t.Context(), "other", "job").Err(); !redis.HasErrorPrefix(err, "OOM") {
 				t.Errorf("a producer on that host: %v", err)
 			}
@@ -245,9 +249,13 @@ func TestDrainPaused(t *testing.T) {
 	}
 }
 
-// harmless matches the refusals that workers get over, before their address has taken a job. Celery's workers
-// greet each other through lists, and log a traceback if they cannot.
-var harmless = regexp.MustCompile(`Control command error|^redis\.exceptions\.`)
+// harmless matches the refusals that a library's workers get over, before their address has taken a job.
+var harmless = map[string]*regexp.Regexp{
+	// They greet each other through lists, and log a traceback if they cannot.
+	celery.name: regexp.MustCompile(`(?m)^redis\.exceptions\..*|Control command error.*`),
+	// Its script pushes due jobs without removing them from their sorted set. It is rolled back, and runs each second.
+	saq.name: regexp.MustCompile(`, in schedule\n( .*\n)*redis\.exceptions\..*`),
+}
 
 // complaint returns a line in which a worker has logged a refusal, or "".
 func (o *overload) complaint() string {
@@ -256,8 +264,11 @@ func (o *overload) complaint() string {
 		if err != nil {
 			o.t.Fatal(err)
 		}
+		if excused := harmless[o.library.name]; excused != nil {
+			text = excused.ReplaceAll(text, nil)
+		}
 		for line := range strings.Lines(string(text)) {
-			if strings.Contains(line, o.refusal) && (o.library.name != celery.name || !harmless.MatchString(line)) {
+			if strings.Contains(line, o.refusal) {
 				return w.name + ": " + line
 			}
 		}
