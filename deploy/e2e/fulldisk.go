@@ -61,6 +61,12 @@ func fullAll(ctx context.Context, s *suite) (string, error) {
 	if _, err := s.writer.call(ctx, "SET", "kept", "v"); err != nil {
 		return "", err
 	}
+	// The clients take jobs, so otherwise the writes from their address would only be slowed.
+	for _, command := range [][]string{{"ACL", "SETUSER", "nobody"}, {"CONFIG", "SET", "worker-users", "nobody"}} {
+		if _, err := s.writer.call(ctx, command...); err != nil {
+			return "", err
+		}
+	}
 	pods := s.on.podNames()
 	if err := s.fill(ctx, pods...); err != nil {
 		return "", err

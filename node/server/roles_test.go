@@ -365,6 +365,24 @@ func TestWorkerWaitsForSpace(t *testing.T) {
 	}
 }
 
+// A worker that waited for more jobs could not finish those that it has.
+func TestTakesAreNotHeld(t *testing.T) {
+	onNode(t, func(t *testing.T, n fullNode) {
+		n.write("EVAL", "for i = 1, 5000 do redis.call('XADD', 's', '1-' .. i, 'f', 'v') end", "0")
+		n.write("XGROUP|CREATE", "CREATE", "s", "g", "0")
+		n.write("SET", strings.Repeat("k", 1<<20), "v")
+		n.write("SETTINGS|SET", fsm.NodeMemory, "2097152")
+		worker, v := n.from("a"), resp.OK
+		for !v.IsError() && !nullOf(v) {
+			v = worker.value("XREADGROUP GROUP g c COUNT 10 STREAMS s >")
+		}
+		if !isRefusal(v) {
+			t.Fatalf("the last reply is %v", v)
+		}
+		worker.ask("XACK s g 1-1", ":1\r\n")
+	})
+}
+
 // During a rolling upgrade, the state still has the rules of level 5.
 func TestRolesAtLevel5(t *testing.T) {
 	for _, limit := range []string{"disk", "queue"} {

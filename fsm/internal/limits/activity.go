@@ -25,6 +25,7 @@ type Activity struct {
 	Stores bool  // it has run a command that may grow the data
 	Writes bool  // it has run any write of a client, if it is Strict
 	Pins   bool  // one of those does more than settle or claim jobs that are pending already
+	Leases bool  // one of those has the state keep a record of each job that it takes
 	// Payload says that it may have stored a job: anything but members of sets, and names in sorted sets.
 	// A ZADD outside a transaction or script counts, since its job may have been stored beforehand.
 	Payload bool
@@ -71,7 +72,9 @@ func (a *Activity) Add(changes []keyspace.Change, c *spec.Row, args [][]byte, re
 	a.Payload = a.Payload || stores && !storesNames(c, args)
 	if a.Strict && c.Flags&(spec.Write|spec.Internal) == spec.Write {
 		a.Writes = true
-		a.Pins = a.Pins || c.Group != spec.Stream && c.Group != spec.Queue || c.Flags&spec.Blocking != 0
+		records := c.Group == spec.Stream || c.Group == spec.Queue
+		a.Leases = a.Leases || records && c.Flags&spec.Blocking != 0
+		a.Pins = a.Pins || a.Leases || !records
 	}
 	switch {
 	case !a.Strict || reply.Int != 1:

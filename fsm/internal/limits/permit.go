@@ -25,20 +25,25 @@ func (s *Shortage) Screen(g Gauges, c *spec.Row, args [][]byte, p Permit) (why a
 	return Rejection{Reply: s.Refusal(g), Jobs: jobs}
 }
 
-// Judge returns a Rejection if the request that has just run must be rolled back, else nil. One that takes a job is
+// Judge returns a Rejection if the request that has just run must be rolled back, else nil. One that takes or settles a job is
 // a worker's, whatever its permit says.
 func (s *Shortage) Judge(g Gauges, a *Activity, p Permit) (why any) {
 	if a.Added() > 0 && !p.Worker {
 		return Rejection{Reply: s.Refusal(g), Jobs: a.Added()}
 	}
-	permitted := p.Worker || p.Reserve || a.Moves()
+	settles := !a.Stores && !a.Pins
+	permitted := p.Worker || p.Reserve || a.Moves() || settles
 	for i, base := range s.Base {
 		r := Resource(i)
 		judged := a.Stores || a.Writes && r == PinnedMemory
 		if base == 0 || !judged || a.Growth(g, r) <= 0 {
 			continue
 		}
-		if !permitted || g.Used(r)-base > r.Reserve(g, base) {
+		used, reserve := g.Used(r)-base, r.Reserve(g, base)
+		if a.Leases && r == PinnedMemory && used > reserve/8*5 { // the rest is for claiming and finishing those that are out
+			return Rejection{Reply: r.refusal(g), Jobs: -a.Taken}
+		}
+		if !permitted || used > reserve {
 			return Rejection{Reply: r.refusal(g), Jobs: a.Added(), Bytes: a.Growth(g, r)}
 		}
 	}

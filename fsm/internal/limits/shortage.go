@@ -98,7 +98,7 @@ func (s *Shortage) Active() bool { return s.Base != usage{} }
 // A Rejection is why a request was rolled back during a shortage.
 type Rejection struct {
 	Reply resp.Value
-	Jobs  int   // that it would have added
+	Jobs  int   // that it would have added; negative if it is refused for taking them
 	Bytes int64 // likewise
 }
 

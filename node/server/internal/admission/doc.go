@@ -5,5 +5,5 @@
 // the flags of an fsm.Group. The state rolls back what they do not permit, and the ticket then refuses that, or has it
 // wait and sends it again.
 //
-// The invariant: only a Producer is ever refused, and no decision depends on a key's name or on a payload.
+// The invariant: only a Producer is ever refused space for its data, and no decision depends on a key's name or on a payload.
 package admission

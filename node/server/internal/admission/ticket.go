@@ -101,12 +101,13 @@ func (c *Client) decide(t *Ticket, r Request) (Verdict, error) {
 	refusal := a.refusal
 	a.refusal = fsm.Refusal{}
 	switch {
+	case refusal.Jobs < 0: // that loses nothing, and the client may have to finish other jobs first
 	case role != Producer || a.worker:
 		return Verdict{Send: 1}, c.hold(t, role, r, refusal)
 	case c.excuse(a, r, refusal):
 		return Verdict{Send: 1}, nil
 	}
-	t.first, t.final = attempt{}, true
+	t.first, t.final = attempt{}, role == Producer
 	c.delayRefusal(t)
 	return Verdict{Refusal: refusal.Reply}, nil
 }
