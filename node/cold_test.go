@@ -447,7 +447,10 @@ func TestColdFullDisk(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		const space = 3 << 20
-		c, q := startCluster(t, 3, smallNode), &coldQueue{t: t}
+		c, q := startCluster(t, 3, func(cfg *Config) {
+			smallNode(cfg)
+			cfg.WorkerUsers = "nobody" // or the producer would count as a worker once its address has drained the queue
+		}), &coldQueue{t: t}
 		for _, m := range c.members {
 			m.machine.FillDisk(space)
 		}

@@ -120,7 +120,7 @@ func TestPipelineWithOverruns(t *testing.T) {
 		for i := range 10 {
 			n, err := replies[2*i].(*redis.IntCmd).Result()
 			failure := replies[2*i+1].Err()
-			if n != int64(i+1) || err != nil || failure == nil || strings.Contains(failure.Error(), "it was not run") != (i >= 3) {
+			if n != int64(i+1) || err != nil || failure == nil || strings.Contains(failure.Error(), "it was not run") != (i >= 4) {
 				t.Errorf("pair %d: %d, %v, and %v", i, n, err, failure)
 			}
 		}

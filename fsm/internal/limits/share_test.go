@@ -24,7 +24,7 @@ func TestDocumentedShares(t *testing.T) {
 		"for workers beyond that":          cost.HeadroomShare.Of,
 		"pinned or less":                   request(cost.PinnedShare / 2),
 		"request, at the pinned limit":     request(cost.PinnedShare),
-		"headroom used up":                 request(cost.PinnedShare + cost.HeadroomShare),
+		"reserve used up":                  request(cost.PinnedShare + cost.HeadroomShare),
 		"on an empty cluster":              func(m int) int { return min(cost.LargestWrite(m, 0), largest) },
 		"transaction, at the pinned limit": func(m int) int { return min(cost.LargestWrite(m, cost.PinnedShare.Of(m)), largest) },
 		"clients](#memory)":                cost.ClientShare.Of,
