@@ -47,14 +47,15 @@ func (c *Client) delay(t *Ticket, r Request, jobs int) error {
 	c.c.warn("jobs wait at a limit, because their address has workers and may also have producers; set worker-users to tell them apart", "host", c.host)
 	a, full := &t.first, time.Duration(jobs)*jobDelay
 	retry := time.Now().Add(2*jobDelay + a.nextPause())
-	return c.wait(t, r, true, func() bool {
+	outlasts := jobs <= smallBatch // a client that sends its batch again may reach another node, which would add it too
+	return c.wait(t, r, outlasts, func() bool {
 		waited, fits := time.Since(a.since), jobs == 0 || c.c.Reserve().Queued < sharedJobs
 		a.worker = c.conn.Ending() || fits && waited >= jobDelay && (jobs <= smallBatch || c.c.batches.admits(c.host, waited, full))
 		return a.worker || time.Now().After(retry)
 	})
 }
 
-// awaitSpace is the wait of a worker at the end of the reserve.
+// awaitSpace is the wait of a worker at the end of the reserve. Only a job outlasts its client, since a late result could replace a newer one.
 func (c *Client) awaitSpace(t *Ticket, r Request, job bool) error {
 	c.RemindOfWait(t.Waited)
 	began, pause, used := time.Now(), t.first.nextPause(), c.c.Reserve().Used
@@ -76,8 +77,8 @@ func (c *Client) RemindOfWait(waited time.Duration) {
 	}
 }
 
-// wait returns once due reports true. Only a job outlasts its client, since a late result could replace a newer one.
-func (c *Client) wait(t *Ticket, r Request, job bool, due func() bool) error {
+// wait returns once due reports true. Outlasts says that it goes on if the client leaves.
+func (c *Client) wait(t *Ticket, r Request, outlasts bool, due func() bool) error {
 	_ = c.conn.Flush() // a broken connection shows as a client that has left
 	a, orphans, key := &t.first, &c.c.orphans, orphanKey{c.host, r.sum}
 	began := time.Now()
@@ -101,7 +102,7 @@ func (c *Client) wait(t *Ticket, r Request, job bool, due func() bool) error {
 			}
 			defer orphans.take(key, place)
 		}
-		over := place != nil && (!job || time.Since(a.since) > orphanWait)
+		over := place != nil && (!outlasts || time.Since(a.since) > orphanWait)
 		if over || c.conn.Ending() || task.Sleep(c.ctx, poll) != nil || place != nil && !orphans.has(key, place) {
 			return backend.ErrUnknown
 		}

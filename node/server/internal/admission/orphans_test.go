@@ -32,18 +32,25 @@ func (c impatientConn) ClientLeft() bool { return time.Now().After(c.leaves) }
 type fullCluster struct {
 	*Controller
 	added   atomic.Int64 // requests
+	jammed  atomic.Bool  // waiting jobs fill their part of the reserve
 	running sync.WaitGroup
 }
 
 func newFullCluster() *fullCluster {
-	settings := new(fsm.Settings)
-	c := New(Config{
+	f, settings := new(fullCluster), new(fsm.Settings)
+	f.Controller = New(Config{
 		Backend: newestBackend{}, Settings: func() *fsm.Settings { return settings }, Log: slog.New(slog.DiscardHandler),
-		Reserve:    func() fsm.Reserve { return fsm.Reserve{Size: 1, Refusal: resp.Err("OOM")} },
 		NearlyFull: func() bool { return true }, Paused: func() bool { return false },
+		Reserve: func() fsm.Reserve {
+			r := fsm.Reserve{Size: 1, Refusal: resp.Err("OOM")}
+			if f.jammed.Load() {
+				r.Queued = sharedJobs
+			}
+			return r
+		},
 	})
-	c.hosts.enter("host")
-	return &fullCluster{Controller: c}
+	f.hosts.enter("host")
+	return f
 }
 
 // push sends a command, and returns when its client has timed out.
@@ -76,17 +83,31 @@ func TestJobOutlastsItsClient(t *testing.T) {
 }
 
 // Libraries send a request again after a timeout.
-func TestRepeatedBatchIsAddedOnce(t *testing.T) {
+func TestRepeatedJobIsAddedOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFullCluster()
+		f.jammed.Store(true)
+		for range 3 {
+			f.push("LPUSH q job", 3*time.Second)
+		}
+		time.Sleep(time.Minute)
+		f.jammed.Store(false)
+		f.running.Wait()
+		if added := f.added.Load(); added != 1 {
+			t.Errorf("%d jobs were added", added)
+		}
+	})
+}
+
+// Behind a proxy, the next attempt may reach another node.
+func TestAbandonedBatchHasNoEffect(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFullCluster()
 		f.push("LPUSH q"+strings.Repeat(" ahead", 1000), time.Second)
-		began := time.Now()
-		for range 3 {
-			f.push("LPUSH q"+strings.Repeat(" job", 20), 3*time.Second)
-		}
+		f.push("LPUSH q"+strings.Repeat(" job", 20), 3*time.Second)
 		f.running.Wait()
-		if added, took := f.added.Load(), time.Since(began); added != 2 || took < 20*jobDelay || took > 21*jobDelay {
-			t.Errorf("%d batches were added in %v", added, took)
+		if added := f.added.Load(); added != 1 {
+			t.Errorf("%d batches were added", added)
 		}
 	})
 }
