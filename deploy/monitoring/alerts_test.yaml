@@ -540,7 +540,7 @@ tests:
           - exp_labels: {severity: critical, job: stuck}
             exp_annotations:
               summary: Workers get no more jobs, because there is no space for their results
-              description: The cluster is full, and what workers keep has used up their headroom. Delete results or finished jobs, or add memory or disk space.
+              description: The cluster is full, and what workers keep has used half of their reserve. Delete results or finished jobs, or add memory or disk space.
               runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetjobsheld
   - name: a scheduler that keeps failing, and one request that has failed once
     interval: 1m
