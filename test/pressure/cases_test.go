@@ -361,6 +361,7 @@ func largestJobsAtTheLimit(l *lab, c *client) {
 	}
 	const key = `string.rep('k', 200) .. i`
 	keys := c.fillUp(1, `redis.call('SET', `+key+`, i, 'EX', 86400)`)
+	c.admitWorkers()
 	defer l.background(func(ctx context.Context) {
 		for sleep(ctx, time.Second) {
 			for _, n := range l.Nodes {

@@ -113,6 +113,9 @@ func (c *client) accepted(commands ...[]string) bool {
 	return !v.IsError()
 }
 
+// admitWorkers has connections that take jobs count as workers. Until then all clients of a lab are producers.
+func (c *client) admitWorkers() { c.must("CONFIG", "SET", "worker-users", "") }
+
 // expect checks the integer that a command returns.
 func (c *client) expect(want int, args ...any) {
 	if got := c.must(args...).Int; got != int64(want) {
