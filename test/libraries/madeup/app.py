@@ -17,11 +17,11 @@ READY, LATER = 'k7', 'k8'
 
 
 def connect():
-    return redis.Redis.from_url('redis://%s:%d/0' % ledger.NODES[0], single_connection_client=True)
+    return redis.Redis.from_url('redis://{}:{}/0'.format(*ledger.NODES[0]), single_connection_client=True)
 
 
 def encode(job, kind='plain'):
-    return zlib.compress(('%s %s ' % (job, kind)).encode() + os.urandom(32))
+    return zlib.compress(f'{job} {kind} '.encode() + os.urandom(32))
 
 
 def push(connection, payload):

@@ -14,7 +14,7 @@ def maker(kind, parts=('',)):
 
 
 if 'STEADY' not in os.environ:
-    due = ['.%d' % n for n in range(200)]
+    due = [f'.{n}' for n in range(200)]
     ledger.make(ledger.NAME + '-due', lambda job: connection.zadd(LATER, {encode(job + n): time.time() for n in due}), due)
 
 flaky, parent = maker('flaky'), maker('parent', ('', '.child'))
