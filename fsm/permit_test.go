@@ -95,3 +95,11 @@ func TestScriptsTakeByEffect(t *testing.T) {
 		}
 	}
 }
+
+// For any other setting, this value would remove it.
+func TestDefaultUserAsWorkerSurvivesARestart(t *testing.T) {
+	m := fsmtest.New(t).Set(fsm.WorkerUsers, "default")
+	if users, _ := fsmtest.Restored(t, m.State).Settings().Get(fsm.WorkerUsers); users != "default" {
+		t.Errorf("the setting is %q", users)
+	}
+}

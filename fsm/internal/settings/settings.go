@@ -89,6 +89,9 @@ func (s *Settings) MaxMemory() uint64 { return s.memory }
 // Misses reports whether missing keys are notified.
 func (s *Settings) Misses() bool { return s.notify&notify.Miss != 0 }
 
+// removes reports whether a value is Unset. In WorkerUsers that word names a user.
+func removes(name, value string) bool { return value == Unset && name != WorkerUsers }
+
 // With returns a copy with pairs of names and values added or replaced.
 func With(s *Settings, pairs [][]byte) *Settings {
 	values := map[string]string{}
@@ -98,7 +101,7 @@ func With(s *Settings, pairs [][]byte) *Settings {
 		if name == QueueLimits {
 			value = amendQueueLimits(values[name], value)
 		}
-		if value == Unset && name != WorkerUsers { // there it names a user
+		if removes(name, value) {
 			delete(values, name)
 		} else {
 			values[name] = value
@@ -174,7 +177,7 @@ func Decode(d *value.Decoder, before *Settings) *Settings {
 	}
 	for ; n > 0 && d.Err == nil; n-- {
 		name := d.String()
-		if value := d.String(); n < all && name <= last || value == Unset {
+		if value := d.String(); n < all && name <= last || removes(name, value) {
 			d.Fail("list of settings that is out of order")
 		} else {
 			values[name] = value
