@@ -43,6 +43,7 @@ var cases = []struct {
 	{"scheduler-large-reply", trial{load: schedulerLargeReply}},
 	{"scheduler-times-out", trial{load: schedulerTimesOut(false)}},
 	{"scheduler-times-out-at-the-limit", trial{load: schedulerTimesOut(true)}},
+	{"wedged-schedulers", trial{load: wedgedSchedulers}},
 	{"large-jobs-many-producers", trial{load: manyProducers}},
 	{"large-jobs-many-workers", trial{load: manyWorkers}},
 	{"largest-jobs-at-the-limit", trial{load: largestJobsAtTheLimit}},

@@ -4,8 +4,12 @@ package pressure
 
 import (
 	"bufio"
+	"context"
 	"fmt"
+	"sync/atomic"
 	"time"
+
+	"github.com/trivetdb/trivet/fsm/spec"
 )
 
 // takeDue is what huey's scheduler does.
@@ -75,4 +79,41 @@ func abandon(l *lab, key, due int) bool {
 	}
 	l.snapshot()
 	return true
+}
+
+// wedgedSchedulers poll a schedule with more due tasks than a request can take. Each attempt holds up the whole cluster
+// until it fails, so there must be few of them, or another application gets one write in between and no more.
+func wedgedSchedulers(l *lab, c *client) {
+	const schedulers, writesPerFailure = 16, 20
+	tasks := scaled(800_000)
+	c.fill(tasks, 300, `redis.call('ZADD', 'schedule', i, i .. pad)`)
+	var failures atomic.Int64
+	stop := l.background(func(ctx context.Context) {
+		l.together(l.entry, schedulers, func(_ int, c *client) {
+			for sleep(ctx, time.Second) {
+				v := c.do("EVAL", takeDue, 1, "schedule", tasks)
+				if atLimit(v) && !spec.ErrorID("throttled").Matches(v) {
+					failures.Add(1)
+				}
+			}
+		})
+	})
+	l.until("no failure", patience, func() error {
+		if n := failures.Load(); n < schedulers {
+			return fmt.Errorf("%d of the first attempts have failed", n)
+		}
+		return nil
+	})
+	failures.Store(0)
+	writes := int64(0)
+	for end := time.Now().Add(20 * time.Second); time.Now().Before(end); writes++ {
+		c.must("RPUSH", "other", writes)
+	}
+	failed := failures.Load()
+	stop()
+	l.t.Logf("%d writes beside %d failed attempts", writes, failed)
+	if writes < writesPerFailure*failed {
+		l.find("starved", "%d writes got through beside %d failed attempts", writes, failed)
+	}
+	c.expect(tasks, "ZCARD", "schedule")
 }
