@@ -89,9 +89,12 @@ func (s *State) applyEntry(a *applying, index uint64, e Entry) ([]Result, error)
 	results, err := s.applyBatches(a, e.Batches)
 	s.steps = a.spent
 	if err == nil {
-		s.store.SpendAllowance(a.written)
 		s.sweep.End()
 		s.store.Policy().Evict()
+		err = s.serveWaiters(a)
+	}
+	if err == nil {
+		s.store.SpendAllowance(a.written)
 		excuseLarge(&s.store, a.spent)
 		s.store.Recorder.End(&s.store.Feed, &s.store.Link)
 	}
@@ -184,6 +187,9 @@ func (a *applying) ends(tx *Tx) bool {
 }
 
 func (s *State) applyBatches(a *applying, batches []Batch) ([]Result, error) {
+	if err := s.serveWaiters(a); err != nil { // with the jobs that were due
+		return nil, err
+	}
 	results := make([]Result, len(batches))
 	for i := range batches {
 		r, err := s.applyBatch(a, &batches[i])
@@ -268,13 +274,16 @@ func (s *State) applyGroups(a *applying, b *Batch) (replies []resp.Value, err er
 		}
 		tx.DB, tx.WorkLimit, tx.Skip, tx.Woken, tx.Admitted = head.db, head.workLimit, false, false, false
 		tx.Permit = head.Permit
-		tx.Terms = exec.Terms{Waits: head.waits, Brief: head.brief, Single: head.atomic || n <= 2} // with TX|WOKEN
+		tx.Terms = exec.Terms{Waits: head.waits, Brief: head.brief, Single: head.atomic || n <= 2} // with TX|WOKEN or TX|WAIT
 		if more := int(min(n, uint64(len(d.b)))); more > cap(replies)-len(replies) {
 			replies = slices.Grow(replies, max(more, likelyCommands(len(replies), len(b.Body)-len(d.b), len(d.b))))
 		}
 		tx.Place = len(replies)
 		if head.atomic {
 			more, err := s.applyAtomic(a, tx, &d, n)
+			if err == nil {
+				err = s.serveWaiters(a)
+			}
 			if err != nil {
 				return nil, err
 			}
@@ -294,35 +303,51 @@ func (s *State) applyGroups(a *applying, b *Batch) (replies []resp.Value, err er
 // Whole is false if the entry was full before the end. Commands such as TX|WATCH and
 // TX|WOKEN concern the rest of their group, so it is not cut behind them.
 func (s *State) applyEach(a *applying, tx *Tx, d *decoder, n uint64, replies []resp.Value) (_ []resp.Value, whole bool, err error) {
-	for ; n > 0 && d.err == nil; n-- {
+	for n > 0 && d.err == nil {
 		if a.ends(tx) && !tx.Skip && !tx.Woken && !tx.Admitted {
 			return replies, false, nil
 		}
-		if tx.Place = len(replies); tx.Large != nil {
+		first := len(replies)
+		if tx.Place = first; tx.Large != nil {
 			tx.Place = -1
 		}
-		replies = append(replies, resp.Value{})
-		if err := s.applyAlone(a, tx, d, &replies[len(replies)-1]); err != nil {
+		if replies, err = s.applyRequest(a, tx, d, n-1, replies); err != nil {
 			return nil, false, err
 		}
-		if last := &replies[len(replies)-1]; last.Kind == resp.Error && endsGroup(tx, *last) {
-			return postponeRest(d, n-1, replies), true, d.err
+		n -= uint64(len(replies) - first)
+		if err := s.serveWaiters(a); err != nil {
+			return nil, false, err
+		}
+		if last := &replies[len(replies)-1]; last.Kind == resp.Error && endsGroup(tx, replies[first:]) {
+			return postponeRest(d, n, replies), true, d.err
 		}
 	}
 	return replies, true, d.err
 }
 
-// applyAlone applies a command that is not part of an atomic group. It stores the reply in place,
+// applyRequest applies the next command and appends its reply. If that is a prefix, it goes on with those that the prefix
+// is for. The group has so many more commands.
+func (s *State) applyRequest(a *applying, tx *Tx, d *decoder, more uint64, replies []resp.Value) ([]resp.Value, error) {
+	c, err := s.command(d)
+	switch {
+	case err != nil:
+		return nil, err
+	case c == txAtomic && tx.Has(level.Pipelines):
+		return s.applyTransaction(a, tx, d, more, replies)
+	case c == txWait && tx.Has(level.Waiters):
+		return s.applyWait(a, tx, d, more, replies)
+	}
+	replies = append(replies, resp.Value{})
+	return replies, s.applyAlone(a, tx, c, &replies[len(replies)-1])
+}
+
+// applyAlone applies the command in argv, which is not part of an atomic group. It stores the reply in place,
 // since returning it through each level of calls would cost as much as a small command.
 //
 // If it fails and has written nothing, only its messages are dropped. If it has written
 // something, the entry begins again (errAgain). The second time there is a savepoint to
 // return to.
-func (s *State) applyAlone(a *applying, tx *Tx, d *decoder, reply *resp.Value) error {
-	c, err := s.command(d)
-	if err != nil {
-		return err
-	}
+func (s *State) applyAlone(a *applying, tx *Tx, c *Command, reply *resp.Value) (err error) {
 	if !a.guarded {
 		tx.Meter = cost.Unlimited()
 		return s.applyCommand(tx, c, reply)
@@ -392,89 +417,8 @@ func (s *State) endedAlone(a *applying, c *Command, why any) resp.Value {
 	return s.ended(c, why)
 }
 
-// applyAtomic applies all commands of an atomic group, or none. Its commands share one
-// limit of work and of replies.
-func (s *State) applyAtomic(a *applying, tx *Tx, d *decoder, n uint64) (replies []resp.Value, err error) {
-	all := *d
-	if b := a.begin(); b != nil {
-		return s.aborted(a, tx, d, n, b.command, b.why)
-	}
-	tx.BeginWrite(a.written, a.replied)
-	defer func() { a.add(usageOf(tx)) }()
-	first, effects := tx.Place, s.store.Recorder.Mark()
-	if tx.Judged() {
-		tx.BeginActivity(false)
-	}
-	var start exec.Savepoint
-	if a.broken != nil {
-		start = s.saveAnew()
-	}
-	for left := n; left > 0; left-- {
-		c, err := s.command(d)
-		if err != nil {
-			return nil, err
-		}
-		if first >= 0 {
-			tx.Place = first + len(replies)
-		}
-		var v resp.Value
-		why, err := s.guard(tx, c, &v)
-		if tx.WasCrowded() {
-			return nil, a.crowded()
-		}
-		if err != nil {
-			return nil, err
-		}
-		if why == nil && (left == 1 || tx.Terms.Doomed(&s.store)) {
-			why = tx.Judge(false)
-		}
-		switch {
-		case why == nil:
-			replies = append(replies, v)
-		case a.broken == nil:
-			return nil, a.breaks(c, why, tx)
-		default:
-			s.store.Rollback(&start)
-			s.store.DropOutbox(start.Mark)
-			*d = all
-			return s.aborted(a, tx, d, n, c, why)
-		}
-	}
-	s.store.Recorder.Seal(effects)
-	return replies, d.err
-}
-
-// aborted returns the replies to the n commands of a transaction that c ended, and that was rolled
-// back. It reads them all from d.
-func (s *State) aborted(a *applying, tx *Tx, d *decoder, n uint64, c *Command, why any) ([]resp.Value, error) {
-	v := resp.Err(ExecAbort + tx.Permit.Explain(why, s.ended(c, why)).Str)
-	keeper := script.NewKeeper(&s.store)
-	for left := n; left > 0 && d.err == nil; left-- {
-		s.arguments(d)
-		keeper.Keep(s.argv)
-	}
-	a.spent += keeper.Spent()
-	return slices.Repeat([]resp.Value{v}, int(n)), d.err
-}
-
-// ExecAbort is the prefix of the replies to all commands of a transaction that was rolled
-// back. No command replies like that itself.
-const ExecAbort = "EXECABORT Transaction discarded because of: "
-
 // arguments reads the next command into argv.
-func (s *State) arguments(d *decoder) {
-	argv, types := s.argv[:0], s.typed[:0]
-	for argc := d.uvarint(); argc > 0 && d.err == nil; argc-- {
-		if b := d.b; len(b) > 0 && b[0] < 0x80 && int(b[0]>>1) < len(b) { // most are short, and d.argument cannot be inlined
-			end := 1 + b[0]>>1
-			argv, types, d.b = append(argv, b[1:end:end]), append(types, b[0]&1 == 1), b[end:]
-			continue
-		}
-		arg, typed := d.argument()
-		argv, types = append(argv, arg), append(types, typed)
-	}
-	s.argv, s.typed = argv, types
-}
+func (s *State) arguments(d *decoder) { s.argv, s.typed = d.arguments(s.argv[:0], s.typed[:0]) }
 
 // command reads the next command into argv and returns its row.
 func (s *State) command(d *decoder) (*Command, error) {
@@ -510,7 +454,7 @@ func (s *State) applyCommand(tx *Tx, c *Command, reply *resp.Value) error {
 		*reply = errs.OOM
 		return nil
 	}
-	tx.Args, tx.Typed, tx.Reads = s.argv, s.typed, c.Flags&spec.Read != 0
+	tx.BeginCommand(c, s.argv, s.typed)
 	if s.store.ReadsWanted != nil {
 		tx.OnRead = tx.ReadListener()
 	}

@@ -10,8 +10,7 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-// This file reads batches without applying them: are they valid, which commands do they have,
-// and what do they push to lists?
+// This file reads batches without applying them: are they valid, and which commands do they have?
 
 // ErrInvalid is wrapped by the errors of batches that must not go into the log.
 var ErrInvalid = errors.New("invalid batch")
@@ -102,52 +101,6 @@ func CountCommands(body []byte) int {
 		}
 	}
 	return count
-}
-
-// A Push is how many elements pending writes add to a list if they succeed.
-type Push struct {
-	DB  int
-	Key string
-	N   int // elements
-}
-
-// Pushes returns what the LPUSH and RPUSH commands in a batch's body add.
-func Pushes(body []byte) (pushes []Push) {
-	d := decoder{b: body}
-	for len(d.b) > 0 {
-		head, n := d.group(NewestLevel)
-		pushes = d.pushes(pushes, head.db, n)
-	}
-	return pushes
-}
-
-// Pushes returns what the group's LPUSH and RPUSH commands add to lists of db.
-func (g *Group) Pushes(db int) []Push {
-	d := decoder{b: g.buf}
-	return d.pushes(nil, db, uint64(g.n))
-}
-
-// pushes reads that many commands and adds what they push to found.
-func (d *decoder) pushes(found []Push, db int, commands uint64) []Push {
-	for ; commands > 0 && d.err == nil; commands-- {
-		args := d.uvarint()
-		name := d.bytes(d.uvarint() >> 1)
-		c := exec.Lookup(string(name))
-		push := args > 2 && c != nil && c.Pushes
-		for i := uint64(1); i < args && d.err == nil; i++ {
-			arg := d.bytes(d.uvarint() >> 1)
-			if !push || i > 1 {
-				continue
-			}
-			n := int(min(args-2, uint64(len(d.b)))) // a damaged batch may claim any number
-			if last := len(found) - 1; last >= 0 && found[last].DB == db && found[last].Key == string(arg) {
-				found[last].N += n
-			} else {
-				found = append(found, Push{db, string(arg), n})
-			}
-		}
-	}
-	return found
 }
 
 // First returns the arguments of the group's first command. They share the group's memory.

@@ -159,9 +159,8 @@ type Group struct {
 	// Waits has a request postponed while too many pops are unconfirmed for its own to be kept. Brief has one
 	// postponed if the group's replies would exceed 64 KiB. See Postponed. They need level 5.
 	Waits, Brief bool
-	// Place is left as soon as the node has queued the group, so that the next in a line of senders can follow
-	// it into the same batch. It may be nil, and is not encoded.
-	Place interface{ Leave() }
+	// MayRead lets the node answer the group as a read if it would change nothing. It is not encoded.
+	MayRead bool
 	// Rides says that the group is in no hurry, and may wait a moment for a batch that others
 	// begin. It is not encoded.
 	Rides bool
@@ -248,7 +247,7 @@ func (g *Group) Until(n int) *Group {
 
 func (g *Group) part(buf []byte, n int) *Group {
 	part := *g
-	part.Place, part.Rides, part.buf, part.n = nil, false, buf, n
+	part.Rides, part.buf, part.n = false, buf, n
 	return &part
 }
 
@@ -382,6 +381,20 @@ func (d *decoder) byte() byte {
 func (d *decoder) argument() (arg []byte, typed bool) {
 	head := d.uvarint()
 	return d.bytes(head >> 1), head&1 == 1
+}
+
+// arguments reads a command, and appends its arguments and whether each is typed.
+func (d *decoder) arguments(argv [][]byte, types []bool) ([][]byte, []bool) {
+	for argc := d.uvarint(); argc > 0 && d.err == nil; argc-- {
+		if b := d.b; len(b) > 0 && b[0] < 0x80 && int(b[0]>>1) < len(b) { // most are short, and d.argument cannot be inlined
+			end := 1 + b[0]>>1
+			argv, types, d.b = append(argv, b[1:end:end]), append(types, b[0]&1 == 1), b[end:]
+			continue
+		}
+		arg, typed := d.argument()
+		argv, types = append(argv, arg), append(types, typed)
+	}
+	return argv, types
 }
 
 // skip reads a command and ignores it.

@@ -16,13 +16,14 @@ type Frozen struct {
 	keys    keyspace.View
 	origins map[uint64]exec.LastBatch
 	scripts cache.Scripts
+	waiters []exec.Waiter
 }
 
 // Freeze returns a view of the present state. It copies only the lists of shards; Apply
 // copies a shard when it first writes to it afterwards.
 func (s *State) Freeze() *Frozen {
 	s.window.end(s)
-	return &Frozen{s.store.Replicated, s.store.Keys.Freeze(), maps.Clone(s.store.Origins), s.store.Scripts.Clone()}
+	return &Frozen{s.store.Replicated, s.store.Keys.Freeze(), maps.Clone(s.store.Origins), s.store.Scripts.Clone(), s.store.Waiters.Copy()}
 }
 
 // Release ends the use of the view. Until then the node keeps all cold data that it refers to, so
@@ -74,9 +75,10 @@ func (f *Frozen) Feed() Feed { return f.fields.Feed }
 // Link returns the link as it was when the view was taken.
 func (f *Frozen) Link() Link { return f.fields.Link }
 
-// Detach removes the link, the feed, the setback and the record of the archive from a view that is to leave the cluster, as a backup does. They
+// Detach removes the link, the feed, the setback, the waiters and the record of the archive from a view that is to leave the cluster, as a backup does. They
 // mean nothing elsewhere, and the link has a password.
 func (f *Frozen) Detach() {
+	f.waiters = nil
 	f.fields.Link, f.fields.Feed, f.fields.Setback = Link{}, Feed{}, Setback{}
 	f.fields.Settings = settings.With(f.fields.Settings, [][]byte{[]byte(Archived), []byte(settings.Unset), []byte(ArchiveGap), []byte(settings.Unset)})
 }

@@ -14,6 +14,10 @@ var (
 	FeatureSimpledb       = level.Simpledb
 	FeatureColdSnapshots  = level.ColdSnapshots
 	FeatureWorkLimits     = level.WorkLimits
+	FeatureEarlyCommits   = level.EarlyCommits
+	FeaturePipelines      = level.Pipelines
+	FeatureWaiters        = level.Waiters
+	FeatureDryRuns        = level.DryRuns
 	FeaturePermits        = level.Permits
 	FeatureShortages      = level.Shortages
 	FeatureReplication    = level.Replication

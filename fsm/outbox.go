@@ -26,6 +26,9 @@ func (s *State) Listen(on bool) { s.store.Listens = on }
 // TakeSignals returns the signals since the last call.
 func (s *State) TakeSignals() []Signal { return take(&s.store.Signals) }
 
+// TakeNotices returns those for the waiters of the origin of Count since the last call.
+func (s *State) TakeNotices() []Notice { return take(&s.store.Notices) }
+
 // Track says whether to collect changed keys. Only a node with tracking clients needs
 // them.
 func (s *State) Track(on bool) { s.store.Tracks = on }

@@ -35,9 +35,13 @@ func RefusalOf(v resp.Value) (Refusal, bool) {
 	return r, ok
 }
 
-// endsGroup reports whether the rest of a group has to wait for the command that has got an error.
-func endsGroup(tx *Tx, v resp.Value) bool {
-	if tx.Holds && limits.IsExplained(v) {
+// endsGroup reports whether the rest of a group has to wait for a request, whose last reply is an error.
+func endsGroup(tx *Tx, replies []resp.Value) bool {
+	v := replies[len(replies)-1]
+	if len(replies) > 1 && replies[0].Kind == resp.Simple { // a transaction that has taken effect
+		return false
+	}
+	if tx.Holds && limits.IsExplained(resp.Err(strings.TrimPrefix(v.Str, ExecAbort))) {
 		return true
 	}
 	_, postponed := Postponed(v)

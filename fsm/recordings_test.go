@@ -76,7 +76,9 @@ func TestFeaturesTooEarly(t *testing.T) {
 
 // unnoticeable says why a feature alone can make no difference to a log.
 var unnoticeable = map[*level.Feature]string{
-	level.Leases: "only a script's call asks for it, and that needs BlockingInScripts first, of the same level",
+	level.Leases:    "only a script's call asks for it, and that needs BlockingInScripts first, of the same level",
+	level.Pipelines: "only a command that no release knows asks for it",
+	level.Waiters:   "only commands and encodings that no release knows ask for it",
 }
 
 // likely has the start of the name of a case that notices a feature. It only saves the search through all others.

@@ -26,6 +26,7 @@ type section struct {
 
 // Marks are part of the snapshot format and never change.
 const (
+	markWaiters    = 196
 	markSetback    = 198
 	markFeed       = 201
 	markLink       = 204
@@ -75,7 +76,7 @@ var sections = [...]section{
 	{markLoading, func(f *Frozen) bool { return f.fields.Loading != nil }, encodeLoading, decodeLoading},
 	// n(v) { origin(8) id(8) size(v) at(8) got(s) }
 	{markLarge, func(f *Frozen) bool { return len(f.fields.Large) > 0 }, encodeLarge, decodeLarge},
-	// n(v) { origin(8) life(4) id(v) seq(v) place+1(v) db(1) key(s) end(1) [ExpireAt(8)] elements }: see endBack
+	// n(v) { origin(8) life(4) id(v) seq(v) place+1(v) db(1) key(s) end(1) [ExpireAt(8)] [end(1) destination(s)] elements }: see endBack
 	{markDeliveries, func(f *Frozen) bool { return len(f.fields.Deliveries.List) > 0 },
 		func(e *value.Encoder, f *Frozen) { f.fields.Deliveries.Encode(e) }, func(d *value.Decoder, s *State) { s.store.Deliveries.Decode(d, s.store.Level, s.store.Origins) }},
 	// diskBase(v) memoryBase(v) takenAt(v) returns(v), and from level 5 on debt(8)
@@ -98,6 +99,8 @@ var sections = [...]section{
 	// total(v) last(v) at(v)
 	{markSetback, func(f *Frozen) bool { return f.fields.Setback.Total > 0 },
 		func(e *value.Encoder, f *Frozen) { f.fields.Setback.Encode(e) }, func(d *value.Decoder, s *State) { s.store.Setback.Decode(d, s.store.Level) }},
+	// n(v) { origin(8) life(4) number(v) db(1) command(s) flags(1) [key of its turn(s)] }: the oldest first
+	{markWaiters, func(f *Frozen) bool { return len(f.waiters) > 0 }, encodeWaiters, decodeWaiters},
 }
 
 // librarySection returns the section with the libraries that were loaded with the globals of Redis 8.8, or

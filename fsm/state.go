@@ -16,6 +16,7 @@ type State struct {
 	argv       [][]byte        // of the command that is being applied
 	typed      []bool          // which of them are encoded values
 	previous   [8]*Command     // those applied last, which are likely to come again; by the length of their names
+	serving    Tx              // for the command of a waiter
 	steps      int             // charged by the entry applied last, see Checksum
 	scratch    []byte          // reused by Checksum
 	progress   func(int)       // see OnProgress

@@ -27,11 +27,12 @@ var commands = exec.Register(
 	entryCommands,
 )
 
-// largeRun is carried out by Apply itself, and restoreEnd is prepared by it.
-var largeRun, restoreEnd *Command
+// Apply carries these out by itself, and prepares restoreEnd.
+var largeRun, txAtomic, txWait, restoreEnd *Command
 
 func init() {
 	largeRun, restoreEnd = exec.Lookup("LARGE|RUN"), exec.Lookup("LOAD|END")
+	txAtomic, txWait = exec.Lookup("TX|ATOMIC"), exec.Lookup("TX|WAIT")
 	script.IndexCallables()
 }
 

@@ -120,7 +120,7 @@ func TestFaultInTheMiddle(t *testing.T) {
 			}
 			c := g.Row(spec.Write | spec.Read)
 			args, typed := g.Args(c)
-			if c.Name == "TX|WATCH" || c.Name == "TX|ADMIT" || c.Name == "TX|SELECT" {
+			if c.Name == "TX|WATCH" || c.Name == "TX|ADMIT" || c.Name == "TX|SELECT" || c.Name == "TX|ATOMIC" || c.Name == "TX|WAIT" {
 				continue // may leave out the rest, or goes on elsewhere to the group's end, which differs
 			}
 			rest = append(rest, replies+with.Len())

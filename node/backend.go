@@ -36,17 +36,15 @@ func (n *Node) CatchUp(ctx context.Context, linearizable bool) (now int64, err e
 // Settle implements server.Backend.
 func (n *Node) Settle(ctx context.Context) error { return n.replica.AwaitCurrent(ctx) }
 
-// Ready implements server.Backend.
-func (n *Node) Ready(db int, w fsm.Wait) bool { return n.replica.Blocking().Ready(db, w) }
-
-// Queue implements server.Backend.
-func (n *Node) Queue(db int, w fsm.Wait, wake func(wrongType bool)) server.Place {
-	return n.replica.Blocking().Queue(db, w, wake)
+// Listen implements server.Backend.
+func (n *Node) Listen(number uint64, db int, w fsm.Wait, wake func()) server.Place {
+	return n.replica.Blocked().Add(number, db, w, wake)
 }
 
-// Taken implements server.Backend.
-func (n *Node) Taken(ctx context.Context, db int, key []byte) {
-	n.replica.Blocking().AwaitTaken(ctx, db, key)
+// HasLeader implements server.Backend.
+func (n *Node) HasLeader() bool {
+	leader, _ := n.group.Leaders().Current()
+	return leader.ID != ""
 }
 
 // Level implements server.Backend.

@@ -22,7 +22,6 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/internal/consensus"
 	"github.com/trivetdb/trivet/node/internal/host"
-	"github.com/trivetdb/trivet/node/internal/replica"
 	"github.com/trivetdb/trivet/node/internal/sim/virtual"
 	processes "github.com/trivetdb/trivet/test/cluster"
 	"github.com/trivetdb/trivet/test/pipenet"
@@ -390,7 +389,11 @@ func (c *cluster) sameState() {
 
 func (m *member) id() string { return m.group.ID() }
 
-func (m *member) blocked() replica.Blocked { return m.replica.Blocking().Count() }
+// waiters returns how many blocked clients of all nodes are in the member's state.
+func (m *member) waiters() (n int) {
+	m.replica.View(func(s *fsm.State) { n = s.Waiting() })
+	return n
+}
 
 func (m *member) inConfiguration() bool {
 	_, listed := m.group.Self()

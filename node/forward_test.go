@@ -186,7 +186,7 @@ func TestFollowerIsolated(t *testing.T) {
 func TestSessionReadsItsWrites(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
-		c := startCluster(t, 3, nil)
+		c := startAtLevel5(t) // later, a follower that keeps up answers from its own state
 		follower := c.others(c.settled())[0]
 		c.net.Delay(2 * time.Millisecond)
 		var wait sync.WaitGroup

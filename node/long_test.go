@@ -120,7 +120,7 @@ func TestLongEntry(t *testing.T) {
 			m.metric(length)
 			m.takesLong(longTime + time.Duration(i)*time.Second)
 			clients.call(m, fmt.Sprint("[jobs ", i, "]"), "BLPOP", "jobs", 0)
-			until(t, "it waits", func() bool { return leader.blocked().Cluster == i+1 })
+			until(t, "it waits", func() bool { return leader.waiters() == i+1 })
 		}
 
 		began := time.Now()

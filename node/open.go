@@ -74,7 +74,6 @@ func (n *Node) openFront(l listeners) {
 		Backend: n, Passwords: c.files.passwords.accepted(), MaxClients: c.MaxClients,
 		WorkerUsers: c.WorkerUsers, ClientMemory: c.clientMemory(), LargestWrite: n.largestWrite, NearlyFull: n.nearlyFull, Hold: n.hold, Unprotected: c.ProtectedMode == "no",
 		AwaitAcknowledged: func(ctx context.Context, anyNode bool) int64 { return n.replica.AwaitAcknowledged(ctx, anyNode) },
-		AwaitMoved:        func(ctx context.Context) { n.replica.Blocking().AwaitMoved(ctx) },
 		Expect:            func(bytes int) { n.replica.Expect(bytes) }, Spool: n.dir.Spool(),
 		Redirect: c.OnFollower == Redirect, RedirectAware: c.OnFollower == Auto,
 		Linearizable: c.Reads == Linearizable, SimpleDB: c.ClassicDialect == SimpleDB,

@@ -2,6 +2,7 @@ package node
 
 import (
 	"testing"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -36,6 +37,7 @@ func TestRedundantTransactions(t *testing.T) {
 				t.Fatalf("step %d: got %d, %v; removed is %v", i, added, err, removed)
 			}
 		}
+		time.Sleep(time.Second)
 		leader := c.settled()
 		before := leader.replica.Applied()
 		for i := range 60 {

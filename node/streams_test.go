@@ -45,10 +45,10 @@ func (c *cluster) queuedWithin(least, most int) {
 	c.t.Helper()
 	until(c.t, fmt.Sprint(least, " to ", most, " clients that wait"), func() bool {
 		for _, m := range c.members {
-			if m.Node == nil || !m.blocked().Dispatching {
+			if m.Node == nil || !m.Leads() {
 				continue
 			}
-			if n := m.blocked().Cluster; n >= least && n <= most {
+			if n := m.waiters(); n >= least && n <= most {
 				return true
 			}
 		}
@@ -59,7 +59,15 @@ func (c *cluster) queuedWithin(least, most int) {
 // reading waits until n clients of a node wait in XREAD.
 func (m *member) reading(n int) {
 	m.c.t.Helper()
-	until(m.c.t, fmt.Sprint(n, " clients in XREAD"), func() bool { return m.blocked().Streams == n })
+	until(m.c.t, fmt.Sprint(n, " clients in XREAD"), func() bool {
+		readers := 0
+		for line := range strings.Lines(m.must("CLIENT", "LIST").(string)) {
+			if strings.Contains(line, " flags=b ") && strings.Contains(line, " cmd=xread ") && strings.Contains(line, " node="+m.host) {
+				readers++
+			}
+		}
+		return readers == n
+	})
 }
 
 // TestXReadWakesAll has clients of all nodes wait for one stream: an entry is for

@@ -170,6 +170,15 @@ func (r *Reader) LimitAhead(bytes int) { r.most = min(max(bytes, minBuffer), max
 // not want that request yet, and must know when the stream ends.
 func (r *Reader) Await() error { return r.fill(0, r.start == r.end) }
 
+// Shed frees the memory of the last command if it was a long one, and nothing else is buffered. It is for a caller that has
+// copied the arguments, and may now wait for hours.
+func (r *Reader) Shed() {
+	if r.start == r.end && len(r.buf) > minBuffer {
+		r.buf, r.start, r.end, r.ahead = nil, 0, 0, false
+		r.args, r.cmd.args = nil, nil
+	}
+}
+
 // Upcoming fills the capacity of keys with the first argument of each command that is buffered whole, or nil for one
 // that has none. It consumes nothing, leaves the arguments of the last command valid, and stops at an inline command.
 func (r *Reader) Upcoming(keys [][]byte) [][]byte {

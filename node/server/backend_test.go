@@ -17,6 +17,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/backup"
 	"github.com/trivetdb/trivet/node/internal/backend"
+	"github.com/trivetdb/trivet/node/internal/waiting"
 	"github.com/trivetdb/trivet/node/server/internal/clientmem"
 	"github.com/trivetdb/trivet/node/server/internal/tracking"
 	"github.com/trivetdb/trivet/resp"
@@ -55,16 +56,19 @@ type alone struct {
 	forced   bool
 	usage    Usage
 
-	queue        []*standing
+	blocked      *waiting.Clients
 	groups       []int    // the number of commands of each group that was written
 	linearizable []bool   // of the reads
 	caughtUp     bool     // for a linearizable one that is next
 	asked        []string // of the cluster
-
-	beforeQueue func() // called with mu held; may be nil
 }
 
-func newAlone() *alone { return &alone{state: fsm.NewStateAt(fsm.NewestLevel)} }
+func newAlone() *alone {
+	a := &alone{state: fsm.NewStateAt(fsm.NewestLevel)}
+	view := func(f func(*fsm.State)) { a.set(func() { f(a.state) }) }
+	a.blocked = waiting.NewClients(view, func() int64 { return time.Now().UnixMilli() })
+	return a
+}
 
 func (a *alone) Level() (level uint64) {
 	a.set(func() {
@@ -92,6 +96,8 @@ func (a *alone) Write(ctx context.Context, db int, g *fsm.Group) ([]resp.Value, 
 			return nil, 0, ErrUnknown
 		}
 	}
+	var signals []fsm.Signal
+	defer func() { a.blocked.Applied(signals) }()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	switch {
@@ -110,6 +116,7 @@ func (a *alone) Write(ctx context.Context, db int, g *fsm.Group) ([]resp.Value, 
 	}
 	a.seq++
 	a.state.Count(fsm.Origin{ID: 1, Life: 1})
+	a.state.Listen(true)
 	a.state.Track(a.tracked.Active() > 0)
 	a.state.TrackReads(a.tracked.Expected())
 	a.state.TrackWriters(func(uint64, int) int64 { return backend.ActorOf(ctx).Client })
@@ -134,11 +141,8 @@ func (a *alone) Write(ctx context.Context, db int, g *fsm.Group) ([]resp.Value, 
 	for _, r := range a.state.TakeRefusals() {
 		a.refused([]acl.Refusal{r.Refusal})
 	}
-	if replies := results[0].Replies; ofClient && !nullOf(replies[len(replies)-1]) {
-		for _, p := range a.queue {
-			p.turn(false)
-		}
-	}
+	a.blocked.Tell(a.seq, a.state.TakeNotices())
+	signals = a.state.TakeSignals()
 	return results[0].Replies, a.seq, nil
 }
 
@@ -278,40 +282,13 @@ func (a *alone) Followers(ctx context.Context, _ uint64, enough int) int {
 	}
 }
 
-// Ready and Queue are those of the simplest node: who waits is told of each write.
-func (a *alone) Ready(int, fsm.Wait) bool { return false }
-
-// Taken has nothing to do: Write serves who waits.
-func (a *alone) Taken(context.Context, int, []byte) {}
-
-type standing struct {
-	a    *alone
-	turn func(bool)
+func (a *alone) Listen(number uint64, db int, w fsm.Wait, wake func()) Place {
+	return a.blocked.Add(number, db, w, wake)
 }
 
-func (a *alone) Queue(_ int, _ fsm.Wait, turn func(first bool)) Place {
-	p := &standing{a, turn}
-	a.set(func() {
-		if a.beforeQueue != nil {
-			a.beforeQueue()
-		}
-		a.queue = append(a.queue, p)
-	})
-	turn(true)
-	return p
-}
-
-func (p *standing) Stay() {}
-
-// Known is closed from the start: turn was called in Queue.
-func (p *standing) Known() <-chan struct{} {
-	known := make(chan struct{})
-	close(known)
-	return known
-}
-
-func (p *standing) Leave() {
-	p.a.set(func() { p.a.queue = slices.DeleteFunc(p.a.queue, func(q *standing) bool { return q == p }) })
+func (a *alone) HasLeader() (has bool) {
+	a.set(func() { has = !a.noLeader })
+	return has
 }
 
 var _ Backend = (*alone)(nil)

@@ -1,28 +1,21 @@
 package server
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/spec"
-	"github.com/trivetdb/trivet/node/internal/task"
-	"github.com/trivetdb/trivet/node/server/internal/budget"
 	"github.com/trivetdb/trivet/node/server/internal/client"
 	"github.com/trivetdb/trivet/node/server/internal/command"
 	"github.com/trivetdb/trivet/resp"
 )
 
-const (
-	// registerTime is the least time that the leader gets to learn of a blocked client, even
-	// if the client's own timeout is shorter: what was there when it came is for it.
-	registerTime = 500 * time.Millisecond
-	// retryPause is how long a client that could not be served waits before it tries again.
-	retryPause = 250 * time.Millisecond
-)
+// retryPause is how long a client waits before it tries again, if nothing else would wake it.
+const retryPause = 250 * time.Millisecond
 
 // The rows of package fsm that blocking needs.
 var (
@@ -36,24 +29,26 @@ type blocked struct {
 	client.Wait
 	s     *session
 	typed []bool
-	since time.Time
-	place turnPlace
+	wait  fsm.Wait
+	waiter
+	polls bool // nothing would tell it when to try again
 }
 
 func newBlocked(s *session) *blocked {
-	wake := make(chan struct{}, 1)
-	return &blocked{Wait: client.Wait{Conn: &s.Conn, Wake: wake}, s: s, place: turnPlace{line: &s.srv.turns, first: wake}}
+	return &blocked{Wait: client.Wait{Conn: &s.Conn, Wake: make(chan struct{}, 1)}, s: s}
 }
 
-// block carries out a blocking command. It returns when the command would have begun if the
-// client had not waited. Ready has it tried at once, without a place in the queue, if nobody
-// waits for the same.
+// block carries out a blocking command, after the writes at hand. Its arguments must be kept. It returns when the command would have begun if the
+// client had not waited.
 func (s *session) block(r *command.Row, args [][]byte, typed []bool) (v resp.Value, began time.Time, err error) {
 	s.feeds.ShowMonitors(r, args)
 	began = time.Now()
 	w, fail := r.Command.Handler.Wait(args)
-	if fail.IsError() {
-		return fail, began, nil
+	held := r.TakesJob && s.srv.admission.HoldsJobs()
+	if fail.IsError() || held || r.Flags&spec.Read != 0 {
+		if err := s.submit(); err != nil || fail.IsError() {
+			return fail, began, err
+		}
 	}
 	defer func() {
 		if err != nil {
@@ -61,30 +56,27 @@ func (s *session) block(r *command.Row, args [][]byte, typed []bool) (v resp.Val
 		}
 	}()
 	b := newBlocked(s)
-	b.Row, b.DB, b.typed, b.since = r, s.Who.DB, slices.Clone(typed), began
-	b.Args = s.call.keep(args)
+	b.Row, b.DB, b.Args, b.typed = r, s.Who.DB, args, slices.Clone(typed)
 	b.resolveIDs()
-	w, _ = r.Command.Handler.Wait(b.Args) // its keys are parts of the arguments
+	if b.wait = w; w.Kind == fsm.WaitStream { // with those IDs
+		b.wait, _ = r.Command.Handler.Wait(b.Args)
+	}
 	if w.Timeout > 0 && w.Timeout < client.Forever.Milliseconds() {
 		b.Until = began.Add(time.Duration(w.Timeout) * time.Millisecond)
 	}
-	if r.TakesJob && s.srv.admission.HoldsJobs() {
+	if held {
 		admitted := false
-		wait := func(ctx context.Context) { admitted = s.awaitJob(ctx, w.Keys) }
+		wait := func(ctx context.Context) { admitted = s.awaitJob(ctx, b.wait.Keys) }
 		switch next, err := s.waitWhile(wait, b.Until); {
 		case err != nil, next == client.TimedOut && !admitted:
 			return resp.Value{Kind: resp.NullArray}, time.Now(), err
 		case next == client.Interrupted:
 			return errUnblocked, time.Now(), nil
 		}
-		began = time.Now()
 	}
-	if s.srv.opts.Backend.Ready(s.Who.DB, w) {
-		if v, err := b.try(false); err != nil || !nullOf(v) {
-			return v, began, err
-		}
-	}
-	return b.wait(w)
+	v, began, err = b.run()
+	s.writes.timedOut = nullOf(v)
+	return v, began, err
 }
 
 // resolveIDs replaces each $ by the last ID of its stream, after all writes before this
@@ -107,48 +99,79 @@ func (b *blocked) resolveIDs() {
 // nullOf reports whether v is the reply of a blocking command that found nothing.
 func nullOf(v resp.Value) bool { return v.Kind == resp.Null || v.Kind == resp.NullArray }
 
-// wait queues the client until it is served, or gives up.
-func (b *blocked) wait(w fsm.Wait) (v resp.Value, began time.Time, err error) {
-	if err := b.s.flush(); err != nil {
-		return resp.Nil, time.Now(), err
+// run tries the command until it finds something, or the client gives up.
+func (b *blocked) run() (v resp.Value, began time.Time, err error) {
+	b.listen()
+	defer func() { b.place.Leave() }()
+	began = time.Now()
+	if v, err = b.try(); err == nil {
+		err = b.s.submit() // if it was not sent, the writes before it are still there
 	}
-	place := b.s.srv.opts.Backend.Queue(b.s.Who.DB, w, b.turn)
+	if err != nil || !nullOf(v) {
+		b.withdraw()
+		return v, began, err
+	}
+	b.s.Reader.Shed()
 	defer b.s.Block(&b.Wait)() // not earlier, or a client that sees it blocked could overtake it
-	defer place.Leave()
-	defer b.place.end()
+	defer b.withdraw()         // and no later, or one that sees it gone could push to it
 	for {
-		next, err := b.Await()
-		if err == nil && next == client.TimedOut {
-			next = b.lastChance(place)
-		}
+		next, err := b.sleep()
 		began = time.Now()
 		switch {
 		case err != nil:
 			return resp.Nil, began, err
 		case next == client.TimedOut:
-			return resp.Value{Kind: resp.NullArray}, began, nil
+			return b.giveUp(resp.Value{Kind: resp.NullArray}), began, nil
 		case next == client.Interrupted:
-			return errUnblocked, began, nil
+			return b.giveUp(errUnblocked), began, nil
 		}
-		if v, err = b.try(next == client.Turn); err != nil || !nullOf(v) {
+		if v, err = b.try(); err != nil || !nullOf(v) {
 			return v, began, err
 		}
-		// Others were faster, or the elements have expired.
-		place.Stay()
 	}
 }
 
-// try has the command applied. Without a leader, or in a pause, it finds nothing.
-// A woken client gets null instead of WRONGTYPE if the key has changed its type, as in
-// Redis (TX|WOKEN). All errors but ErrNoLeader end the session.
-func (b *blocked) try(woken bool) (v resp.Value, _ error) {
+// sleep waits for the next event.
+func (b *blocked) sleep() (client.Event, error) {
+	b.s.ReleasePushes()
+	b.s.Gauges.SetArgs(b.Args)
+	if err := b.s.flush(); err != nil {
+		return client.Nothing, err
+	}
+	b.Writing.Store(b.queued)
+	switch {
+	case b.queued && !b.mayQueue(): // a pause has begun meanwhile, and has not seen the client yet
+		b.wake()
+	case b.polls || b.place.Behind():
+		defer time.AfterFunc(retryPause, b.wake).Stop()
+	default:
+		b.place.Watch(b.queued)
+	}
+	return b.Await()
+}
+
+func (b *blocked) wake() { b.Notify(client.Turn) }
+
+// giveUp returns a reply, unless the client turns out to have been served.
+func (b *blocked) giveUp(v resp.Value) resp.Value {
+	if served := b.leave(); !nullOf(served) {
+		return served
+	}
+	return v
+}
+
+// try carries the command out once, unless the state has done so. Without a leader, or in a pause, it finds nothing.
+// The error ends the session.
+func (b *blocked) try() (v resp.Value, err error) {
 	s := b.s
-	defer func() {
-		if nullOf(v) { // or they follow the reply; see finish
-			s.ReleasePushes()
-			b.Writing.Store(false)
-		}
-	}()
+	if b.polls = false; b.queued && !b.mayQueue() {
+		v = b.leave()
+	} else {
+		v = b.collect()
+	}
+	if !nullOf(v) {
+		return v, nil
+	}
 	if fail := s.grants.Permit(b.Row, b.Args); fail.IsError() {
 		return fail, nil
 	}
@@ -160,97 +183,20 @@ func (b *blocked) try(woken bool) (v resp.Value, _ error) {
 		}
 		return v, err
 	}
-	if !s.srv.conns.Pause.Admits(&b.Wait) {
-		b.place.Leave()
-		_ = task.Sleep(s.Ctx, retryPause) // the turn comes again at once
+	if !s.srv.opts.Backend.HasLeader() || !s.srv.conns.Pause.Admits(&b.Wait) {
+		b.polls = true
 		return resp.Nil, nil
 	}
-	group := groups.Get().(*fsm.Group)
-	if woken {
-		group.Add(txWoken, [][]byte{nil}, nil)
+	if v, err = b.send(); err != nil {
+		return resp.Nil, err
 	}
-	number := s.popNumber(b.Row, b.Args)
-	group.AddPop(number, b.Row.Command, b.Args, b.typed)
-	replies, index, err := b.propose(group, number != 0)
-	switch {
-	case errors.Is(err, ErrNoLeader):
+	_, refused := fsm.RefusalOf(v)                                                        // BLMOVE and QUEUE TAKE write, and a worker may exit at an error
+	cutover := v.IsError() && v.Str == fsm.ErrReadOnly.Str && s.srv.conns.Pause.On.Load() // it is about to disconnect the client
+	if refused || cutover || v.IsError() && (v.Str == fsm.ErrReturned.Str || strings.HasPrefix(v.Str, "LOADING ")) {
+		b.polls = true
 		return resp.Nil, nil
-	case err != nil:
-		if number != 0 {
-			s.srv.pops.Decide(false, number)
-		}
-		return resp.Nil, errors.Join(ErrUnknown, err)
 	}
-	recycleGroup(group)
-	s.writes.acked = max(s.writes.acked, index)
-	v = replies[len(replies)-1]
-	if v.IsError() && v.Str == fsm.ErrReadOnly.Str && s.srv.conns.Pause.On.Load() { // a cutover is about to disconnect the client
-		v = resp.Nil
-	}
-	if _, refused := fsm.RefusalOf(v); refused { // BLMOVE and QUEUE TAKE write, and a worker may exit at an error
-		v = resp.Nil
-		_ = task.Sleep(s.Ctx, retryPause) // a closed connection shows when the client waits on
-	}
-	if !nullOf(v) {
-		s.feeds.AwaitInvalidations(nil)
-	}
-	if b.Row.MayTake(b.Args) {
-		s.took(b.Row.Taken(&v))
-	}
-	if number == 0 {
-		return v, nil
-	}
-	if v.Str == fsm.ErrReturned.Str {
-		return resp.Nil, nil // the client waits on
-	}
-	s.brings(numbered{row: b.Row, number: number}, &v)
 	return v, nil
-}
-
-// propose has the group applied.
-func (b *blocked) propose(group *fsm.Group, numbered bool) ([]resp.Value, uint64, error) {
-	group.Yields, group.Place = true, &b.place
-	p := submission{s: b.s, db: b.DB, whole: group, rest: group, indivisible: true, pop: b}
-	p.turn = replyTurn{pops: numbered, onlyTakes: true, place: &b.place}
-	err := p.run()
-	if p.bytes == 0 {
-		b.s.Usage.Set(budget.Expected, 0)
-	}
-	return p.replies, p.index, err
-}
-
-// lastChance waits for a turn if the client's time was over before the leader knew of it.
-// Otherwise BLPOP with a short timeout could miss an element that has been there all the
-// time.
-func (b *blocked) lastChance(place Place) client.Event {
-	timeout := time.After(time.Until(b.since.Add(registerTime)))
-	for over := false; ; {
-		next := b.Take()
-		if over || next != client.Nothing {
-			return cmp.Or(next, client.TimedOut)
-		}
-		select {
-		case <-b.Wake:
-		case <-place.Known():
-			over = true
-		case <-timeout:
-			over = true
-		case <-b.s.Ctx.Done():
-			over = true
-		}
-	}
-}
-
-// turn tells the session to try.
-func (b *blocked) turn(first bool) {
-	if b.Row.Flags&spec.Read == 0 {
-		b.place.join()
-	}
-	if first {
-		b.Notify(client.FirstTurn)
-	} else {
-		b.Notify(client.Turn)
-	}
 }
 
 // waitFor blocks the client until something other than data ends the wait: b.Until, or

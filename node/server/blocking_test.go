@@ -18,9 +18,7 @@ const nullArray = "*-1\r\n"
 func (f *fixture) awaitBlocked(n int) {
 	f.t.Helper()
 	eventually(f.t, fmt.Sprint(n, " blocked clients"), func() bool {
-		f.node.mu.Lock()
-		defer f.node.mu.Unlock()
-		return len(f.node.queue) == n && f.counts.Blocked.Load() == int64(n)
+		return f.node.blocked.Len() == n && f.counts.Blocked.Load() == int64(n)
 	})
 }
 
@@ -42,7 +40,7 @@ func TestBlockingTimeouts(t *testing.T) {
 		}
 		w.ask("PING", "+PONG\r\n")
 		f.awaitBlocked(0)
-		if n := len(f.node.groups); n != 4 { // the first attempts; the node here knows no better
+		if n := len(f.node.groups); n != 2*4 { // each wait begins and ends
 			t.Errorf("%d writes", n)
 		}
 	})
@@ -50,16 +48,17 @@ func TestBlockingTimeouts(t *testing.T) {
 
 // A client that connects when another shows as blocked must come after it.
 func TestBlockedOnlyOnceInLine(t *testing.T) {
-	f := start(t, Options{})
-	f.node.set(func() {
-		f.node.beforeQueue = func() {
-			if f.counts.Blocked.Load() > 0 {
-				t.Error("the client counts as blocked before it has a place")
-			}
+	synctest.Test(t, func(t *testing.T) {
+		f := startInMemory(t, Options{})
+		hold := make(chan struct{})
+		f.node.set(func() { f.node.hold = hold })
+		f.dial(f.redis).send("BLPOP q 0\r\n")
+		if synctest.Wait(); f.counts.Blocked.Load() > 0 {
+			t.Error("the client counts as blocked before it has a place")
 		}
+		close(hold)
+		f.awaitBlocked(1)
 	})
-	dial(t, f.redis).send("BLPOP q 0\r\n")
-	f.awaitBlocked(1)
 }
 
 // A cutover relies on both: a pause serves nobody, and CLIENT LIST shows who got ahead of it.
@@ -74,11 +73,9 @@ func TestPauseHoldsBlockedClients(t *testing.T) {
 
 			hold := make(chan struct{})
 			f.node.set(func() { f.node.hold = hold })
-			f.node.queue[0].turn(false)
-			synctest.Wait()
 			op.ask("CLIENT PAUSE 100000 WRITE", "+OK\r\n")
 			if waits() {
-				t.Errorf("%s is under way, but shows as blocked", line)
+				t.Errorf("%s can still be served, but shows as blocked", line)
 			}
 			close(hold)
 			synctest.Wait()
@@ -94,7 +91,6 @@ func TestPauseHoldsBlockedClients(t *testing.T) {
 			}
 			op.ask("CLIENT UNPAUSE", "+OK\r\n")
 			time.Sleep(time.Second)
-			f.node.queue[0].turn(false) // as a leader does for a client that stays
 			if got := fmt.Sprint(w.next()); !strings.Contains(got, "job") {
 				t.Errorf("%s got %s", line, got)
 			}
@@ -166,10 +162,8 @@ func TestBlockingWithoutLeader(t *testing.T) {
 	w.expect("*2\r\n$1\r\nq\r\n$1\r\nx\r\n")
 	w.send("BLPOP q 0\r\n")
 	f.awaitBlocked(1)
-	f.node.set(func() {
-		f.node.unknown = true
-		f.node.queue[0].turn(false)
-	})
+	f.node.set(func() { f.node.unknown = true })
+	f.node.blocked.WakeAll()
 	w.closed()
 	f.awaitBlocked(0)
 }

@@ -5,15 +5,16 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/spec"
-	"github.com/trivetdb/trivet/node/server/internal/clientmem"
 	"github.com/trivetdb/trivet/node/server/internal/command"
 	"github.com/trivetdb/trivet/node/server/internal/latency"
 	"github.com/trivetdb/trivet/resp"
 )
 
-// Called counts the commands that scripts of this node's clients have called. Their time
-// counts for the scripts alone.
+// Called counts the commands that scripts of this node's clients have called, and the lookups of their logged reads.
+// The time of those calls counts for the scripts alone.
 func (s *Server) Called(calls fsm.Calls) {
+	s.counts.Hits.Add(calls.Lookups.Hits)
+	s.counts.Misses.Add(calls.Lookups.Misses)
 	for c, n := range calls.Commands {
 		r := s.table.FindPath([]byte(c.Name))
 		if r == nil || r.Flags&spec.Container != 0 { // the subcommand is not known
@@ -58,34 +59,26 @@ func (s *session) logSlow(r *command.Row, took time.Duration, args [][]byte) {
 // entry, with the arguments of the first and the number of the others.
 func (s *session) logSlowGroup(took time.Duration, g *fsm.Group) {
 	w := &s.writes
-	if len(w.rows) == 0 {
+	if w.isPop(0) { // it is logged when it ends
 		return
 	}
-	first := w.rows[0]
-	if s.srv.latency.Ran(first, took) {
-		args := g.First()[w.wrapped[0]:]
-		args[0] = w.name
-		s.srv.latency.AddSlow(&s.Conn, first, took, args, len(w.rows)-1)
-	}
-}
-
-// logSlow is logSlowGroup for what a transaction sent.
-func (tx *transaction) logSlow(s *session, took time.Duration) {
-	var first *clientmem.Queued
-	count := 0
-	for i := range tx.Queue {
-		if q := &tx.Queue[i]; q.Row.Command != nil {
-			if count++; first == nil {
-				first = q
-			}
+	first, others := w.rows[0], len(w.rows)-1
+	var args [][]byte
+	if tx := w.requests[0].tx; tx != nil {
+		q, count := tx.firstLogged()
+		if count == 0 {
+			return
 		}
+		first, args, others = q.Row, q.Args, others+count-1
 	}
-	if first == nil {
+	if !s.srv.latency.Ran(first, took) {
 		return
 	}
-	if s.srv.latency.Ran(first.Row, took) {
-		s.srv.latency.AddSlow(&s.Conn, first.Row, took, first.Args, count-1)
+	if args == nil {
+		args = g.First()[w.requests[0].wrapped:]
+		args[0] = w.name
 	}
+	s.srv.latency.AddSlow(&s.Conn, first, took, args, others)
 }
 
 // The events of LATENCY that the node reports.

@@ -211,10 +211,7 @@ func TestWokenWorkerResets(t *testing.T) {
 	onPaths(t, allPaths, Options{}, func(t *testing.T, w *workplace) {
 		k := w.connect()
 		k.send("BRPOP jobs 0\r\n")
-		eventually(t, "a waiting worker", func() (waits bool) {
-			w.node.set(func() { waits = len(w.node.queue) > 0 })
-			return waits
-		})
+		w.awaitBlocked(1)
 		w.admin.send("LPUSH jobs a\r\n")
 		k.expect("*2\r\n$4\r\njobs\r\n$1\r\na\r\n")
 		k.reset()

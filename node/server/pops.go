@@ -45,9 +45,11 @@ func (s *session) awaitTracking() resp.Value {
 
 // tracksPops reports whether the state is to keep what a command pops until the client has it.
 func (s *session) tracksPops(r *command.Row, args [][]byte) bool {
-	if !s.mayPop(r) || !fsm.FeatureTrackedPops.On(s.srv.opts.Backend.Level()) {
-		return false
-	}
+	return s.mayPop(r) && fsm.FeatureTrackedPops.On(s.srv.opts.Backend.Level()) && s.wantsReturns(r, args)
+}
+
+// wantsReturns reports whether the setting undelivered-pops has a command's elements return.
+func (s *session) wantsReturns(r *command.Row, args [][]byte) bool {
 	settings := s.srv.settings.Load()
 	if settings.ReturnsAll() {
 		return true
@@ -66,7 +68,7 @@ func (s *session) brings(p numbered, v *resp.Value) (taken int) {
 	if v.Kind == resp.Error && p.row.Pops && fsm.AtLimit(*v) {
 		s.writes.batch.spoil(s)
 	}
-	if popped && !p.row.Pops {
+	if popped && p.row.RunsLua() {
 		takes := fsm.ScriptTakes(*v)
 		if *v, popped = fsm.OfScript(*v); popped || takes {
 			taken = 1

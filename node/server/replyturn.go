@@ -38,8 +38,6 @@ type replyTurn struct {
 	firm      bool // they cannot be postponed
 	parked    bool // their pipeline counts among the parkedPops
 
-	place *turnPlace // of a woken client, who gives it up to wait; may be nil
-
 	deferred  bool      // the log has handed them back, because others in their batch had large replies
 	postponed bool      // the state has undone the first of them
 	since     time.Time // they have waited; zero if they have not
@@ -140,9 +138,6 @@ func (t *replyTurn) awaitPops(s *session, classes cost.ClassSet) error {
 // back would otherwise fill the line.
 func (t *replyTurn) whileWanted(s *session) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(s.Ctx)
-	if t.place != nil {
-		t.place.Leave()
-	}
 	if t.since.IsZero() {
 		t.since = time.Now()
 	}
@@ -158,8 +153,8 @@ func (t *replyTurn) whileWanted(s *session) (context.Context, context.CancelFunc
 	return ctx, cancel
 }
 
-// accept returns the replies to those commands of a group that need not be sent again.
-func (t *replyTurn) accept(g *fsm.Group, replies []resp.Value) []resp.Value {
+// accept returns the replies to those of a group's requests that need not be sent again.
+func (t *replyTurn) accept(g *fsm.Group, requests int, replies []resp.Value) []resp.Value {
 	ran := len(replies) > 0
 	if ran {
 		t.postponed, t.needs = false, fsm.Postponement{}
@@ -176,6 +171,6 @@ func (t *replyTurn) accept(g *fsm.Group, replies []resp.Value) []resp.Value {
 	} else if ran && !g.Brief && t.needs.Classes == 0 {
 		t.retries++
 	}
-	t.deferred = len(replies) < g.Len()
+	t.deferred = len(replies) < requests
 	return replies
 }

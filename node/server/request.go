@@ -166,7 +166,7 @@ func (s *session) refuse(r *command.Row, fail resp.Value) error {
 
 // dispatch carries out a command that resolve has accepted, or queues it. Typed tells
 // which arguments of a classic client are encoded values. Writes join the group at hand and
-// are answered later. All else first submits that group, so the client's commands take effect
+// are answered later, and so does what join.go allows. All else first submits that group, so the client's commands take effect
 // in the order in which it sent them.
 func (s *session) dispatch(r *command.Row, args [][]byte, typed []bool) error {
 	s.ComeIn()
@@ -178,14 +178,16 @@ func (s *session) dispatch(r *command.Row, args [][]byte, typed []bool) error {
 	if s.refusesWrites(r) { // after the pause, by which a cutover spares clients the error
 		return s.refuse(r, fsm.ErrReadOnly)
 	}
-	if s.writes.pushed.pending(r) {
-		if err := s.yieldToWaiters(r, args); err != nil {
-			return err
-		}
-	}
-	if s.tx.open && r.Flags&spec.Unqueued == 0 {
+	switch {
+	case s.tx.open && r.Flags&spec.Unqueued == 0:
 		defer s.updateGauges()
 		return s.enqueue(r, args, typed)
+	case s.tx.open && r == s.srv.table.Exec:
+		return s.exec(r, args)
+	case s.writes.group != nil && r.Name == "MULTI" && s.mayJoin():
+		v, _ := s.runLocal(r, args) // it cannot fail
+		s.observe(r, 0, v)
+		return s.replyInOrder(v)
 	}
 	to := routeOf(r.Flags, s.redirected())
 	switch {
@@ -193,9 +195,14 @@ func (s *session) dispatch(r *command.Row, args [][]byte, typed []bool) error {
 		to = toQueue
 	case to == toLog:
 		return s.write(r, args, typed)
+	case to == toState && s.readJoins(r, args):
+		s.writes.reads++
+		return s.write(r, args, typed)
 	}
-	if err := s.submit(); err != nil {
-		return err
+	if to != toQueue { // a blocking pop joins them, too
+		if err := s.submit(); err != nil {
+			return err
+		}
 	}
 	s.Gauges.SetArgs(args)
 	start := s.Now()
@@ -215,6 +222,7 @@ func (s *session) dispatch(r *command.Row, args [][]byte, typed []bool) error {
 		v, err = s.runLocal(r, args)
 	case to == toQueue:
 		s.Gauges.Sources.Note(r, args)
+		args = s.call.keep(args)
 		v, start, err = s.block(r, args, typed)
 	case s.Simple:
 		v, err = s.readSimple(r, args)
@@ -235,9 +243,14 @@ func (s *session) runLocal(r *command.Row, args [][]byte) (resp.Value, error) {
 	}
 	s.feeds.ShowMonitors(r, args)
 	s.updateGauges()
+	return v, s.takeFault()
+}
+
+// takeFault returns the error that a local command has left, if any.
+func (s *session) takeFault() error {
 	err := s.call.fault
 	s.call.fault = nil
-	return v, err
+	return err
 }
 
 // keep copies arguments that must outlive the next read from the connection. Arguments are

@@ -82,8 +82,6 @@ type Options struct {
 	// AwaitAcknowledged waits until the node has applied all writes that it, or any node, has answered. If it has
 	// learned those of any node, it returns the time of a linearizable read, and otherwise 0. It may be nil.
 	AwaitAcknowledged func(ctx context.Context, anyNode bool) (now int64)
-	// AwaitMoved waits a short time for blocked clients that move elements to other lists. It may be nil.
-	AwaitMoved func(context.Context)
 	// OnSlow gets what SLOWLOG gets. It must not block.
 	OnSlow func(stats.SlowCommand)
 }
@@ -115,7 +113,6 @@ type Server struct {
 	longReads   slots // one, see session.read
 	lua         luaRuns
 	throttle    throttle.Throttle
-	turns       turnLine
 	admission   *admission.Controller
 	admin       *operator.Service
 	pops        *delivery.Tracker

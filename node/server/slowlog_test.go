@@ -48,17 +48,17 @@ func TestSlowlog(t *testing.T) {
 			}
 			got = append(got, strings.Join(texts(e.Elems[3]), " "))
 		}
-		want := "AUTH (redacted) (redacted)|INCR a ... (1 more commands)|MULTI|get a|set a 1 ... (2 more commands)|slowlog reset"
+		want := "AUTH (redacted) (redacted)|INCR a ... (1 more commands)|MULTI|set a 1 ... (3 more commands)|slowlog reset"
 		if text := strings.Join(got, "|"); text != want {
 			t.Errorf("SLOWLOG GET: %q, want %q", text, want)
 		}
-		for _, want := range []string{"config|set 0 0 default", "slowlog|reset 0 0 default", "set 1 2 default", "get 1 0 default", "multi 0 0 default", "incr 1 1 default", "auth 0 0 default"} {
+		for _, want := range []string{"config|set 0 0 default", "slowlog|reset 0 0 default", "set 1 3 default", "multi 0 0 default", "incr 1 1 default", "auth 0 0 default"} {
 			if got := <-told; got != want {
 				t.Errorf("OnSlow: %q, want %q", got, want)
 			}
 		}
-		w.ask("SLOWLOG LEN", ":6\r\n")
-		if got := w.value("SLOWLOG GET 2"); len(got.Elems) != 2 || got.Elems[0].Elems[0].Int != 6 {
+		w.ask("SLOWLOG LEN", ":5\r\n")
+		if got := w.value("SLOWLOG GET 2"); len(got.Elems) != 2 || got.Elems[0].Elems[0].Int != 5 {
 			t.Errorf("SLOWLOG GET 2: %v", got)
 		}
 		f.config("slowlog-max-len", 3)

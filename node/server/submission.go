@@ -1,9 +1,9 @@
 package server
 
 import (
+	"cmp"
 	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
@@ -15,51 +15,56 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-// A submission takes a group of a client's writes through the log: a pipeline, a transaction or a blocking pop.
-// The group usually goes whole. But admission, the turn for replies and the throttle may each hold its next request
-// back or send it alone, and what the log hands back is judged again.
+// A submission takes a pipeline through the log. Its group usually goes whole. But admission, the turn for replies and the
+// throttle may each hold its next request back or send it alone, and what the log hands back is judged again.
 type submission struct {
 	s           *session
-	db          int
+	w           *pipeline
 	whole, rest *fsm.Group
-	lua         bool // the group has a script
-
-	// In a pipeline each command is a request, and s.writes describes them. Otherwise the group is one request.
-	indivisible bool
-	queue       []clientmem.Queued // of a transaction
-	pop         *blocked
 
 	ticket    admission.Ticket
 	turn      replyTurn          // of rest
 	requests  []throttle.Request // nil until they are needed
-	throttled int                // commands that the throttle has refused
+	throttled int                // requests that the throttle has refused
 
-	answered int          // commands whose replies are queued
-	replies  []resp.Value // to the commands between those and rest
+	answered int          // requests whose replies are queued
+	replies  []resp.Value // to the requests between those and rest
 	bytes    int          // of replies
 	index    uint64
 }
 
-// done returns the number of commands before rest.
+// done returns the number of requests before rest.
 func (p *submission) done() int { return p.answered + len(p.replies) }
+
+// left returns the number of requests in rest.
+func (p *submission) left() int { return len(p.w.rows) - p.done() }
+
+// commands returns how many commands some requests have, from a place on.
+func (p *submission) commands(place, requests int) int {
+	end := p.whole.Len()
+	if next := place + requests; next < len(p.w.requests) {
+		end = int(p.w.requests[next].start)
+	}
+	return end - int(p.w.requests[place].start)
+}
 
 // run gets replies to the rest. It stops early if they are large or the next request has to wait, so that they do not pile
 // up. It does not for a tracking client, whose reads are announced for the whole group.
 func (p *submission) run() error {
 	s := p.s
-	for p.done() < p.whole.Len() {
+	for p.left() > 0 {
 		waits := p.turn.postponed || p.ticket.Holding() || p.bytes >= s.srv.usage.Small()
 		if waits && len(p.replies) > 0 && !s.feeds.Tracking.On {
 			break
 		}
 		switch err := p.step(); {
 		case errors.Is(err, ErrNoLeader) && len(p.replies) > 0:
-			p.add(slices.Repeat([]resp.Value{s.srv.notDone(err)}, p.rest.Len()), 0)
+			p.add(slices.Repeat([]resp.Value{s.srv.notDone(err)}, p.left()), 0)
 		case err != nil:
 			return err
 		}
 	}
-	if p.throttled == p.whole.Len() { // otherwise good commands would wait, too
+	if p.throttled == len(p.w.rows) { // otherwise good commands would wait, too
 		p.ticket.Waited += s.delayRefusal()
 	}
 	return nil
@@ -73,25 +78,25 @@ func (p *submission) step() error {
 		return err
 	}
 	if verdict.Refusal.IsError() {
-		p.add(p.refusal(verdict.Refusal), 0)
+		p.add(p.refusals(verdict.Refusal, 1), 0)
 		return nil
 	}
 	if err := p.turn.await(s, p.rest, p.fetching()); err != nil {
 		return err
 	}
-	g, gate := p.next(verdict.Send)
+	g, n, gate := p.next(verdict.Send)
 	if gate != nil && !gate.Enter() {
 		s.srv.counts.Throttled.Add(1)
-		p.throttled += g.Len()
-		p.add(s.admission.Accept(&p.ticket, g, p.refusal(errThrottled)), 0)
+		p.throttled += n
+		p.add(s.admission.Accept(&p.ticket, g, p.refusals(errThrottled, n)), 0)
 		return nil
 	}
 	began := s.Now()
-	replies, index, err := p.write(g)
-	if err != nil {
-		replies = nil
+	replies, index, err := p.write(g, n)
+	replies = p.turn.accept(g, n, replies)
+	if !p.w.isPop(p.done()) {
+		replies = s.admission.Accept(&p.ticket, g, replies)
 	}
-	replies = p.accept(g, replies)
 	wasted := p.reportOverruns(replies, began)
 	if gate != nil {
 		gate.Leave(wasted)
@@ -101,7 +106,7 @@ func (p *submission) step() error {
 }
 
 func (p *submission) admit() (admission.Verdict, error) {
-	if p.pop != nil {
+	if p.w.isPop(p.done()) {
 		p.s.admission.AdmitPop(p.rest)
 		return admission.Verdict{}, nil
 	}
@@ -110,16 +115,17 @@ func (p *submission) admit() (admission.Verdict, error) {
 
 // describe returns the next request.
 func (p *submission) describe() (r admission.Request) {
-	if p.indivisible {
-		for _, q := range p.queue {
+	w, at := p.w, p.done()
+	if tx := w.requests[at].tx; tx != nil {
+		for _, q := range tx.Queue {
 			if q.Row.Command != nil {
 				r.Add(q.Row.Command, q.Args)
 			}
 		}
+		r.Alike = 1
 		return r
 	}
-	w, at := &p.s.writes, p.done()
-	args := p.rest.First()[w.wrapped[at]:]
+	args := p.rest.First()[w.requests[at].wrapped:]
 	r = admission.Describe(w.rows[at].Command, args)
 	r.Exempt = isJobAction(args) && (!p.s.srv.admission.Scarce() || pausesQueue(args))
 	for r.Alike = 1; at+r.Alike < len(w.rows) && w.rows[at+r.Alike] == w.rows[at]; {
@@ -130,87 +136,90 @@ func (p *submission) describe() (r admission.Request) {
 
 // fetching returns how many of the remaining requests may have large replies.
 func (p *submission) fetching() int {
-	if !p.indivisible {
-		places := p.s.writes.fetching
-		first, _ := slices.BinarySearch(places, p.done())
-		return len(places) - first
-	}
-	if p.pop != nil || p.turn.pops {
-		return 1
-	}
-	return 0
+	first, _ := slices.BinarySearch(p.w.fetching, p.done())
+	return len(p.w.fetching) - first
 }
 
-// refusal returns the replies to the next request, if that is not sent.
-func (p *submission) refusal(v resp.Value) []resp.Value {
-	if !p.indivisible {
-		return []resp.Value{v}
-	}
-	v.Str = fsm.ExecAbort + strings.TrimPrefix(v.Str, fsm.ExecAbort)
-	return slices.Repeat([]resp.Value{v}, p.rest.Len())
-}
-
-// next returns what goes into the log now: at most so many requests, unless that is 0. A suspect goes alone, through a gate.
-func (p *submission) next(most int) (*fsm.Group, *throttle.Gate) {
-	t, n := &p.s.srv.throttle, p.rest.Len()
-	if most > 0 && !p.indivisible {
-		n = most
-	}
-	var gate *throttle.Gate
-	if p.watched() {
-		requests := p.identify()[p.done():]
-		gate = t.Gate(requests[0])
-		if at := slices.IndexFunc(requests, t.Suspects); at >= 0 && !p.indivisible {
-			n = min(n, max(at, 1))
+// refusals returns the replies to so many of the next requests, if they are not sent.
+func (p *submission) refusals(why resp.Value, n int) []resp.Value {
+	replies := slices.Repeat([]resp.Value{why}, n)
+	for i := range replies {
+		if p.w.requests[p.done()+i].tx != nil {
+			replies[i] = aborted(why)
 		}
-	}
-	if n < p.rest.Len() {
-		return p.rest.Until(n), gate
-	}
-	return p.rest, gate
-}
-
-// write is Backend.Write.
-func (p *submission) write(g *fsm.Group) (replies []resp.Value, index uint64, err error) {
-	s := p.s
-	if p.lua {
-		s.srv.lua.logged.Add(1)
-		defer s.srv.lua.logged.Add(-1)
-	}
-	if p.pop != nil {
-		p.pop.place.await()
-		defer p.pop.place.Leave()
-		s.HoldPushes()
-	}
-	g.WorkLimit = s.workLimit()
-	if s.Simple {
-		return s.writeSimple(p.db, g)
-	}
-	replies, index, err = s.srv.opts.Backend.Write(s.Ctx, p.db, g)
-	if err != nil && errors.Is(err, ErrFull) && g.Size() > clientmem.SurelyFits { // so that it waits like a small one
-		return slices.Repeat(p.refusal(errFull)[:1], g.Len()), 0, nil
-	}
-	return replies, index, err
-}
-
-// accept returns the replies to those requests of a group that need not be sent again.
-func (p *submission) accept(g *fsm.Group, replies []resp.Value) []resp.Value {
-	replies = p.turn.accept(g, replies)
-	switch {
-	case !p.indivisible:
-		return p.s.admission.Accept(&p.ticket, g, replies)
-	case len(replies) < g.Len():
-		return nil
-	case p.pop == nil && strings.HasPrefix(replies[0].Str, fsm.ExecAbort):
-		return p.s.admission.Accept(&p.ticket, g, replies)
 	}
 	return replies
 }
 
-// add takes the replies to the next commands. The state keeps them too, so they are not appended to.
+// next returns what goes into the log now, and how many requests that is: at most so many, unless that is 0. A suspect goes
+// alone, through a gate.
+func (p *submission) next(most int) (g *fsm.Group, n int, gate *throttle.Gate) {
+	t, n := &p.s.srv.throttle, cmp.Or(most, p.left())
+	if p.watched() {
+		requests := p.identify()[p.done():]
+		gate = t.Gate(requests[0])
+		if at := slices.IndexFunc(requests, t.Suspects); at >= 0 {
+			n = min(n, max(at, 1))
+		}
+	}
+	if n < p.left() {
+		return p.rest.Until(p.commands(p.done(), n)), n, gate
+	}
+	return p.rest, n, gate
+}
+
+// write is Backend.Write for a group of so many requests, with one reply for each.
+func (p *submission) write(g *fsm.Group, n int) (replies []resp.Value, index uint64, err error) {
+	s := p.s
+	if p.w.lua {
+		s.srv.lua.logged.Add(1)
+		defer s.srv.lua.logged.Add(-1)
+	}
+	g.WorkLimit = s.workLimit()
+	if s.Simple {
+		replies, index, err = s.writeSimple(p.w.db, g)
+	} else {
+		replies, index, err = s.srv.opts.Backend.Write(s.Ctx, p.w.db, g)
+	}
+	switch {
+	case err == nil && len(replies) > g.Len():
+		s.srv.log.Error("a pipeline got more replies than it has commands, so its client is disconnected: please report this bug", "commands", g.Len(), "replies", len(replies))
+		return nil, 0, ErrUnknown
+	case err == nil:
+		return p.byRequest(replies), index, nil
+	case errors.Is(err, ErrFull) && g.Size() > clientmem.SurelyFits && !s.Simple: // so that it waits like a small one
+		return p.refusals(errFull, n), 0, nil
+	}
+	return nil, 0, err
+}
+
+// byRequest turns the replies to commands into those to the next requests. An entry never ends within a request.
+func (p *submission) byRequest(flat []resp.Value) (replies []resp.Value) {
+	if !p.w.compound {
+		return flat
+	}
+	for at := p.done(); len(flat) > 0; at++ {
+		own := flat[:p.commands(at, 1)]
+		flat = flat[len(own):]
+		switch tx := p.w.requests[at].tx; {
+		case tx != nil:
+			replies = append(replies, tx.result(own))
+		case p.w.isPop(at):
+			replies = append(replies, p.w.pop.result(own))
+		default:
+			replies = append(replies, own[0])
+		}
+	}
+	return replies
+}
+
+// add takes the replies to the next requests. The state keeps them too, so they are not appended to.
 func (p *submission) add(replies []resp.Value, index uint64) {
 	if len(replies) == 0 {
 		return
+	}
+	if len(replies) < p.left() {
+		p.rest = p.rest.From(p.commands(p.done(), len(replies)))
 	}
 	size := p.s.countReplies(replies)
 	p.bytes += size
@@ -221,38 +230,26 @@ func (p *submission) add(replies []resp.Value, index uint64) {
 		p.replies = append(p.replies, replies...)
 	}
 	p.index = max(p.index, index)
-	if p.done() < p.whole.Len() {
-		p.rest = p.rest.From(len(replies))
-	}
 }
 
-// watched reports whether the throttle may suspect some of the rest. It never does a blocking pop.
+// watched reports whether the throttle may suspect some of the rest.
 func (p *submission) watched() bool {
 	t := &p.s.srv.throttle
-	switch {
-	case t.Idle() || p.pop != nil:
-		return false
-	case p.indivisible:
-		return t.Watches("EXEC")
-	}
-	return slices.ContainsFunc(p.s.writes.rows[p.done():], func(r *command.Row) bool { return t.Watches(r.Name) })
+	return !t.Idle() && slices.ContainsFunc(p.w.rows[p.done():], func(r *command.Row) bool { return t.Watches(r.Name) })
 }
 
-// reportOverruns tells the throttle how the next requests have ended, and returns the time that they have wasted.
+// reportOverruns tells the throttle how the next requests have ended, and returns the time that they have wasted. It never
+// suspects a blocking pop.
 func (p *submission) reportOverruns(replies []resp.Value, began time.Time) (wasted time.Duration) {
-	if p.pop != nil || len(replies) == 0 {
-		return 0
-	}
 	t, watched := &p.s.srv.throttle, p.watched()
-	if p.indivisible {
-		replies = replies[:1] // at a limit, all are the same
-	}
-	for i := range min(len(replies), p.rest.Len()) {
-		if replies[i].Kind == resp.Error && fsm.AtLimit(replies[i]) || p.abandoned(replies[i:]) {
+	for i := range replies {
+		switch at := p.done() + i; {
+		case p.w.isPop(at):
+		case replies[i].Kind == resp.Error && fsm.AtLimit(replies[i]) || p.abandoned(replies[i:]):
 			wasted = time.Since(began)
-			t.Overran(p.identify()[p.done()+i], wasted)
-		} else if watched {
-			t.Succeeded(p.identify()[p.done()+i])
+			t.Overran(p.identify()[at], wasted)
+		case watched:
+			t.Succeeded(p.identify()[at])
 		}
 	}
 	return wasted
@@ -262,26 +259,27 @@ func (p *submission) reportOverruns(replies []resp.Value, began time.Time) (wast
 // scheduler would hold up the cluster with them again and again.
 func (p *submission) abandoned(replies []resp.Value) bool {
 	const manyJobs = 16 << 20 // bytes
-	w := &p.s.writes
-	return p.lua && len(w.rows) == 1 && len(w.pops) == 1 && len(replies) == 1 && budget.Size(&replies[0]) >= manyJobs && p.s.Out.ClientLeft()
+	w := p.w
+	return w.lua && len(w.rows) == 1 && len(w.pops) == 1 && len(replies) == 1 && budget.Size(&replies[0]) >= manyJobs && p.s.Out.ClientLeft()
 }
 
 // identify returns all requests, as the client sent them.
 func (p *submission) identify() []throttle.Request {
-	switch {
-	case p.requests != nil:
-	case p.indivisible:
-		commands := make([]throttle.Command, len(p.queue))
-		for i, q := range p.queue {
-			commands[i] = throttleCommand(q.Row, q.Args)
+	if p.requests != nil {
+		return p.requests
+	}
+	g := p.whole
+	for at, r := range p.w.rows {
+		var commands []throttle.Command
+		if tx := p.w.requests[at].tx; tx != nil {
+			for _, q := range tx.Queue {
+				commands = append(commands, throttleCommand(q.Row, q.Args))
+			}
+		} else if !p.w.isPop(at) {
+			commands = append(commands, throttleCommand(r, g.First()[p.w.requests[at].wrapped:]))
 		}
-		p.requests = []throttle.Request{throttle.NewRequest(p.s.Who.User, p.db, "EXEC", commands...)}
-	default:
-		w, g := &p.s.writes, p.whole
-		for i, r := range w.rows {
-			p.requests = append(p.requests, throttle.NewRequest(p.s.Who.User, p.db, r.Name, throttleCommand(r, g.First()[w.wrapped[i]:])))
-			g = g.From(1)
-		}
+		p.requests = append(p.requests, throttle.NewRequest(p.s.Who.User, p.w.db, r.Name, commands...))
+		g = g.From(p.commands(at, 1))
 	}
 	return p.requests
 }

@@ -167,8 +167,8 @@ func TestPipeline(t *testing.T) {
 		"-ERR wrong number of arguments for 'get' command\r\n+OK\r\n+OK\r\n+OK\r\n:0\r\n")
 	f.node.mu.Lock()
 	defer f.node.mu.Unlock()
-	if got := f.node.groups; len(got) != 3 || got[0] != 3 || got[1] != 1 || got[2] != 1 {
-		t.Errorf("groups of %v commands, want 3, 1 and 1", got)
+	if got := f.node.groups; len(got) != 3 || got[0] != 4 || got[1] != 1 || got[2] != 1 {
+		t.Errorf("groups of %v commands, want 4, 1 and 1", got)
 	}
 }
 
@@ -357,8 +357,8 @@ func TestReadsPipelined(t *testing.T) {
 	f := start(t, Options{Linearizable: true})
 	w := dial(t, f.redis)
 	for range 2 {
-		w.send("GET a\r\nSET a 1\r\nGET a\r\nDEL a\r\nGET a\r\n")
-		w.expect("$-1\r\n+OK\r\n$1\r\n1\r\n:1\r\n$-1\r\n")
+		w.send("GET a\r\nSET a 1\r\nDBSIZE\r\nDEL a\r\nDBSIZE\r\n")
+		w.expect("$-1\r\n+OK\r\n:1\r\n:1\r\n:0\r\n")
 	}
 	f.node.mu.Lock()
 	defer f.node.mu.Unlock()

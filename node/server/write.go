@@ -32,36 +32,87 @@ func recycleGroup(g *fsm.Group) {
 	}
 }
 
-// writes are the commands that were read and not submitted yet. They go into the log as one
-// group, with nothing in between. Only the session's goroutine uses them.
+// writes are the requests that were read and not submitted yet. They go into the log as one group, with nothing in
+// between. A request is a command, a transaction, or a blocking pop, which comes last. Only the session's goroutine uses them.
 type writes struct {
-	group    *fsm.Group     // nil for none
-	rows     []*command.Row // of the commands in group
-	name     []byte         // of the first command, as the client sent it
-	wrapped  []uint8        // for each row, the arguments that precede its own; see access.Grants.Outgoing and fsm.PopArgs
-	fetching []int          // the places in rows of the commands whose replies may be large
-	taking   []int          // and of those that may take jobs
-	began    time.Time
-	lua      bool // there is a script among them
-	users    bool // there is a change of users among them
-	// receivers are the replies to PUBLISH by place in rows: the subscribers on this node
-	// when the command was read. Nil for none.
-	receivers map[int]int64
-	pops      []numbered  // those whose delivery is watched, in order
-	actions   []jobAction // to be logged
+	pipeline
+	name []byte // of the first command, as the client sent it
 
-	sent   submission // the group that is being submitted; kept here to save an allocation
-	acked  uint64     // log index of the last write that the client was told of
-	batch  popBatch
-	pushed lastPush
+	sent     submission // the group that is being submitted; kept here to save an allocation
+	acked    uint64     // log index of the last write that the client was told of
+	batch    popBatch
+	timedOut bool // the last blocking pop has
+}
+
+// A pipeline is the part of writes that begins anew with each group. A place is that of a request in rows.
+type pipeline struct {
+	group    *fsm.Group // nil for none
+	db       int
+	began    time.Time
+	rows     []*command.Row
+	requests []extent    // for each row
+	fetching []int       // the places of the requests whose replies may be large
+	taking   []int       // and of the commands that may take jobs
+	pops     []numbered  // the commands whose delivery is watched, in order
+	actions  []jobAction // to be logged
+	ready    []readyReply
+	pop      *blocked // nil for none
+	// receivers are the replies to PUBLISH by place: the subscribers on this node when the command was read. Nil for none.
+	receivers map[int]int64
+
+	reads    int  // that have joined the writes
+	compound bool // some request has several commands
+	tracked  bool // there are numbered pops, or a transaction that returns data
+	outlasts bool // something is worth running for a client that has left
+	lua      bool // there is a script
+	users    bool // there is a change of users
+}
+
+// An extent says where a request is in the group.
+type extent struct {
+	start   int32      // its first command
+	wrapped uint8      // the arguments that precede its own; see access.Grants.Outgoing and fsm.PopArgs
+	tx      *execution // nil unless it is a transaction
+}
+
+// A readyReply needs nothing from the log, but must not overtake the requests before a place.
+type readyReply struct {
+	place int
+	v     resp.Value
+}
+
+// reset empties the pipeline, and keeps its memory.
+func (p *pipeline) reset() {
+	clear(p.requests)
+	*p = pipeline{rows: p.rows[:0], requests: p.requests[:0], fetching: p.fetching[:0], taking: p.taking[:0], pops: p.pops[:0]}
 }
 
 // shrink frees what an idle connection has no use for.
 func (w *writes) shrink() {
-	if cap(w.rows) > keepRows {
-		w.rows, w.wrapped, w.fetching, w.taking, w.pops = nil, nil, nil, nil, nil
+	if cap(w.rows) > keepRows && w.group == nil {
+		w.pipeline = pipeline{}
 	}
 }
+
+// begin makes sure that there is a group.
+func (w *writes) begin(s *session, name []byte) {
+	if w.group == nil {
+		w.group, w.db, w.began = groups.Get().(*fsm.Group), s.Who.DB, s.Now()
+		w.name = append(w.name[:0], name...)
+	}
+}
+
+// add appends a request whose commands are about to be added to the group.
+func (p *pipeline) add(r *command.Row, wrapped int, fetches bool) {
+	if fetches {
+		p.fetching = append(p.fetching, len(p.rows))
+	}
+	p.rows = append(p.rows, r)
+	p.requests = append(p.requests, extent{start: int32(p.group.Len()), wrapped: uint8(wrapped)})
+}
+
+// isPop reports whether the request at a place is a blocking pop.
+func (p *pipeline) isPop(place int) bool { return p.pop != nil && place == len(p.rows)-1 }
 
 // write adds a command to the group at hand. Its reply comes with submit.
 func (s *session) write(r *command.Row, args [][]byte, typed []bool) error {
@@ -84,45 +135,51 @@ func (s *session) write(r *command.Row, args [][]byte, typed []bool) error {
 		typed = nil
 	}
 	w := &s.writes
-	wrapped := 0
+	w.begin(s, name)
+	place, wrapped := len(w.rows), 0
 	if c != r.Command {
 		wrapped = len(args) - sent
 	}
 	if number != 0 {
 		wrapped += fsm.PopArgs
-		w.pops = append(w.pops, numbered{r, len(w.rows), number})
-	}
-	w.users = w.users || r.ChangesUsers
-	if w.group == nil {
-		w.group = groups.Get().(*fsm.Group)
-		w.began = s.Now()
-		w.name = append(w.name[:0], name...)
-		w.wrapped, w.fetching, w.taking = w.wrapped[:0], w.fetching[:0], w.taking[:0]
+		w.pops, w.tracked = append(w.pops, numbered{r, place, number}), true
 	}
 	if takes {
-		w.taking = append(w.taking, len(w.rows))
+		w.taking = append(w.taking, place)
 	}
-	if fetches {
-		w.fetching = append(w.fetching, len(w.rows))
-	}
-	if s.memory.Request() > 0 {
-		w.group.Grow(encodedBytes(args))
-	}
-	w.group.AddPop(number, c, args, typed)
-	w.pushed.note(r, args)
 	if r.Flags&spec.PubSub != 0 {
 		if w.receivers == nil {
 			w.receivers = map[int]int64{}
 		}
-		w.receivers[len(w.rows)] = s.srv.Receivers(r, args)
+		w.receivers[place] = s.srv.Receivers(r, args)
 	}
 	if r.RunsLua() {
-		w.lua, w.actions = true, appendJobAction(w.actions, len(w.rows), args[len(args)-sent:])
+		w.lua, w.actions = true, appendJobAction(w.actions, place, args[len(args)-sent:])
 	}
-	w.rows, w.wrapped = append(w.rows, r), append(w.wrapped, uint8(wrapped))
-	if w.group.Size() >= maxGroupBytes || w.group.Len() >= maxGroupCommands {
+	w.users = w.users || r.ChangesUsers
+	w.outlasts = w.outlasts || r.OutlastsClient()
+	w.add(r, wrapped, fetches)
+	if s.memory.Request() > 0 {
+		w.group.Grow(encodedBytes(args))
+	}
+	w.group.AddPop(number, c, args, typed)
+	return s.submitIfFull()
+}
+
+func (s *session) submitIfFull() error {
+	if g := s.writes.group; g.Size() >= maxGroupBytes || g.Len() >= maxGroupCommands {
 		return s.submit()
 	}
+	return nil
+}
+
+// replyInOrder is reply for a command that need not wait for the writes at hand.
+func (s *session) replyInOrder(v resp.Value) error {
+	w := &s.writes
+	if w.group == nil {
+		return s.reply(v)
+	}
+	w.ready = append(w.ready, readyReply{len(w.rows), v})
 	return nil
 }
 
@@ -145,23 +202,28 @@ func (s *session) submit() error {
 		return nil
 	}
 	w.group = nil
-	room := w.pops[:0]
+	room := w.pops
 	s.End.Changing.Store(w.users)
 	defer func() {
-		w.rows, w.receivers, w.lua, w.users = w.rows[:0], nil, false, false
 		s.logUnansweredJobActions()
-		s.lose(w.pops)
+		s.loseUnanswered()
 		w.pops, w.sent = room, submission{}
+		w.reset()
 		s.End.Changing.Store(false)
 	}()
-	s.Usage.Set(budget.Writes, group.Size()-s.memory.Request())
+	if !group.Atomic { // which the transaction's queue counts for
+		s.Usage.Set(budget.Writes, group.Size()-s.memory.Request())
+	}
 	s.Gauges.Args.Store(int64(group.Size()))
 	s.HoldPushes()
-	defer s.ReleasePushes()
-	group.Yields = true
-	w.sent = submission{s: s, db: s.Who.DB, whole: group, rest: group, lua: w.lua}
+	if w.pop == nil { // its reply is yet to come
+		defer s.ReleasePushes()
+		defer s.Usage.Set(budget.Expected, 0)
+	}
+	group.Yields, group.MayRead = true, w.pop == nil && !s.feeds.Tracking.On
+	w.sent = submission{s: s, w: &w.pipeline, whole: group, rest: group}
 	w.sent.turn = replyTurn{
-		pops: len(w.pops) > 0, onlyTakes: len(w.fetching) > 0 && !slices.ContainsFunc(w.rows, (*command.Row).OutlastsClient),
+		pops: w.tracked, onlyTakes: len(w.fetching) > 0 && !w.outlasts,
 		firm: s.feeds.Tracking.On && len(w.rows) > 1, // see submission.run
 	}
 	for w.sent.answered < len(w.rows) {
@@ -169,10 +231,24 @@ func (s *session) submit() error {
 			return err
 		}
 	}
-	if s.Usage.Set(budget.Expected, 0); s.End.Retired.Load() {
+	if s.End.Retired.Load() {
 		return errQuit
 	}
 	return nil
+}
+
+// loseUnanswered has the pops of the pipeline return whose replies were not queued.
+func (s *session) loseUnanswered() {
+	w := &s.writes
+	s.lose(w.pops)
+	if !w.compound {
+		return
+	}
+	for _, r := range w.requests {
+		if r.tx != nil {
+			s.lose(r.tx.pops)
+		}
+	}
 }
 
 // submitSome has the rest of a pipeline applied and answers it, or a part if that has large replies.
@@ -191,9 +267,6 @@ func (s *session) submitSome(p *submission) error {
 		to, w.pops = len(w.rows), nil
 	case err != nil:
 		return errors.Join(ErrUnknown, err)
-	case to > len(w.rows):
-		s.srv.log.Error("a pipeline got more replies than it has commands, so its client is disconnected: please report this bug", "commands", len(w.rows), "replies", to)
-		return ErrUnknown
 	}
 	p.answered, p.replies, p.bytes = to, nil, 0
 	w.acked = max(w.acked, p.index)
@@ -210,43 +283,61 @@ func (s *session) submitSome(p *submission) error {
 	return s.replyToWrites(from, to, replies, err, took)
 }
 
-// replyToWrites answers a range of a group's commands. Replies are nil if they were not applied,
+// replyToWrites answers a range of a group's requests. Replies are nil if they were not applied,
 // which err tells.
 func (s *session) replyToWrites(first, end int, replies []resp.Value, err error, took time.Duration) error {
 	w := &s.writes
-	for from, to := first, first; from < end; from = to {
-		for to < end && w.rows[to] == w.rows[from] {
+	for from, to := first, first; from < end && !w.isPop(from); from = to {
+		for to < end && w.rows[to] == w.rows[from] && !w.isPop(to) {
 			to++
 		}
 		s.countCalls(w.rows[from], took, uint64(to-from))
 	}
 	for i := first; i < end; i++ {
-		r := w.rows[i]
 		var v resp.Value
 		if replies == nil {
 			v = s.srv.notDone(err)
-		} else if r.Flags&spec.PubSub != 0 {
+		} else if w.rows[i].Flags&spec.PubSub != 0 {
 			v = resp.Int(w.receivers[i])
 		} else {
 			v = replies[i-first]
 		}
-		taken := 0
-		if _, takes := slices.BinarySearch(w.taking, i); takes {
-			taken = r.Taken(&v)
+		switch tx := w.requests[i].tx; {
+		case w.isPop(i):
+			w.pop.reply = v
+			return nil
+		case tx != nil:
+			v = tx.finish(s, v, took)
+		default:
+			s.finishWrite(i, &v)
 		}
-		if len(w.pops) > 0 && w.pops[0].place == i {
-			taken += s.brings(w.pops[0], &v)
-			w.pops = w.pops[1:]
-		}
-		if len(w.actions) > 0 && w.actions[0].place == i { // an operator's, and no worker's
-			s.logJobAction(w.actions[0], v)
-			w.actions, taken = w.actions[1:], 0
-		}
-		s.took(taken)
-		r.Stats.Answered(v)
+		w.rows[i].Stats.Answered(v)
 		if err := s.reply(v); err != nil {
 			return err
 		}
+		for ; len(w.ready) > 0 && w.ready[0].place == i+1; w.ready = w.ready[1:] {
+			if err := s.reply(w.ready[0].v); err != nil {
+				return err
+			}
+		}
 	}
 	return nil
+}
+
+// finishWrite notes what the command at a place has taken, and turns its reply into the client's.
+func (s *session) finishWrite(place int, v *resp.Value) {
+	w := &s.writes
+	taken := 0
+	if _, takes := slices.BinarySearch(w.taking, place); takes {
+		taken = w.rows[place].Taken(v)
+	}
+	if len(w.pops) > 0 && w.pops[0].place == place {
+		taken += s.brings(w.pops[0], v)
+		w.pops = w.pops[1:]
+	}
+	if len(w.actions) > 0 && w.actions[0].place == place { // an operator's, and no worker's
+		s.logJobAction(w.actions[0], *v)
+		w.actions, taken = w.actions[1:], 0
+	}
+	s.took(taken)
 }

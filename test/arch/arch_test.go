@@ -77,7 +77,7 @@ var arrows = append(machineArrows, []arrow{
 	{[]string{jobs + "payload"}, []string{jobs + "message", jobs + "pickle"}},
 	{[]string{jobs + "wire"}, []string{jobs + "message", "fsm/spec", "resp"}},
 	{[]string{jobs + "message", jobs + "pickle"}, nil},
-	{[]string{"node/internal/waiting"}, []string{"node/internal/codec", "node/internal/consensus/lead", "node/internal/task", "node/internal/tick", "fsm", "fsm/spec"}},
+	{[]string{"node/internal/waiting"}, []string{"node/internal/codec", "node/internal/task", "fsm", "resp"}},
 	{[]string{"node/queues/workarounds"}, []string{"fsm", "resp"}},
 	{[]string{front + "admission"}, []string{"node/internal/backend", "node/internal/task", "fsm", "fsm/spec", "resp"}},
 	{[]string{front + "budget"}, []string{"fsm/cost", "resp"}},

@@ -39,7 +39,7 @@ func main() {
 	var o options
 	flag.StringVar(&o.out, "out", "", "directory for results.json and results.txt (default: none is written)")
 	flag.StringVar(&o.tmp, "tmp", os.TempDir(), "directory on a real disk, for data that is removed at the end")
-	flag.StringVar(&o.only, "only", "", "measure only what this regular expression matches: cell/SERVER/WORK, growth/NAME, parts/WORK, goal/NAME")
+	flag.StringVar(&o.only, "only", "", "measure only what this regular expression matches: cell/SERVER/WORK, growth/NAME, parts/WORK, wide/OPERATION, goal/NAME")
 	flag.BoolVar(&o.short, "short", false, "measure briefly, to see that all works; the figures mean nothing")
 	flag.IntVar(&o.rounds, "rounds", 0, "how often each cell is measured (default: 3; 1 with -short; 6 with -compare; 5 with -backlog)")
 	flag.DurationVar(&o.cell, "time", 0, "for how long a cell is measured in a round (default: 1.5s, and three times that for goal/close; 0.2s with -short; 5s with -backlog)")
@@ -125,7 +125,7 @@ func measureAll(ctx context.Context, b *bench) error {
 	for _, k := range peer.Kinds {
 		b.run.Peers = append(b.run.Peers, report.Peer{Name: k.Name, What: k.What})
 	}
-	steps := slices.Concat(b.roundSteps(peer.Kinds), b.growthSteps(), b.partsSteps(), b.goalSteps())
+	steps := slices.Concat(b.roundSteps(peer.Kinds), b.growthSteps(), b.partsSteps(), b.wideSteps(), b.goalSteps())
 	if len(steps) == 0 {
 		return fmt.Errorf("-only %v matches nothing; names are such as cell/trivet/%v, goal/%s, growth/%s",
 			b.only, cells()[0], goal.Kinds[0].Name, growth(b.short)[0].name)

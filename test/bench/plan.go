@@ -9,6 +9,7 @@ import (
 	"github.com/trivetdb/trivet/test/bench/parts"
 	"github.com/trivetdb/trivet/test/bench/peer"
 	"github.com/trivetdb/trivet/test/bench/report"
+	"github.com/trivetdb/trivet/test/bench/wide"
 )
 
 // growthSteps measure each series at a trivet of its own.
@@ -60,6 +61,34 @@ func (b *bench) partsSteps() (steps []step) {
 		}})
 	}
 	return steps
+}
+
+// wideSteps compare one node with one Redis, operation by operation.
+func (b *bench) wideSteps() (steps []step) {
+	var rows []report.Goal
+	for _, op := range wide.Operations() {
+		if !b.only.MatchString("wide/" + op.Name) {
+			continue
+		}
+		steps = append(steps, step{name: "wide " + op.Name, takes: time.Duration(b.rounds) * (time.Second + 3*b.cell), do: func(ctx context.Context) error {
+			row, err := op.Compare(ctx, b.machine, b.rounds, b.cell)
+			if err != nil {
+				return err
+			}
+			b.say("%v", row)
+			rows = append(rows, row)
+			return nil
+		}})
+	}
+	if len(steps) == 0 {
+		return nil
+	}
+	return append(steps, step{name: "wide, the median", do: func(context.Context) error {
+		if len(rows) > 0 {
+			b.run.Goals = append(append(b.run.Goals, rows...), wide.Summary(rows))
+		}
+		return nil
+	}})
 }
 
 // goalSteps measure the goals that no cell shows.

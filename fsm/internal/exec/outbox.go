@@ -11,6 +11,7 @@ import (
 type Outbox struct {
 	Messages     []notify.Message // published
 	Signals      []Signal
+	Notices      []Notice             // for this node's waiters
 	Touched      []Signal             // keys that changed
 	TouchedBytes int                  // of their names
 	Calls        Calls                // by scripts of the node's clients
@@ -24,7 +25,7 @@ type Outbox struct {
 
 // observers say what the node wants in the outbox, and collect what a rollback must not take back.
 type observers struct {
-	Self        Origin                            // the node whose scripts' calls are counted
+	Self        Origin                            // the node whose scripts' calls are counted, and whose waiters get notices
 	Listens     bool                              // collect signals
 	Tracks      bool                              // collect changed keys
 	Flowing     bool                              // collect flows

@@ -33,6 +33,14 @@ type Delivery struct {
 	Items  []value.Item // of a sorted set
 
 	ExpireAt int64 // of the key at the pop, from level 4 on; 0 for none
+
+	To *Destination // of an element that was moved for a waiter; nil for a pop
+}
+
+// A Destination is the end of a list to which an element was moved.
+type Destination struct {
+	Key   string
+	Front bool
 }
 
 // Deliveries are in the order in which they were applied. Frozen views and savepoints share the
@@ -76,6 +84,19 @@ func (tx *Tx) TrackPop(key []byte, front bool, elems []resp.Value, items []value
 	}
 	if bytes := p.bytes(); tx.deliveryFits(bytes, true) {
 		all.keep(&p, bytes)
+	}
+}
+
+// TrackMove is TrackPop for an element that is moved to another list.
+func (tx *Tx) TrackMove(from []byte, front bool, element string, to []byte, toFront bool) {
+	if tx.PopID == 0 || tx.InScript {
+		return
+	}
+	all := &tx.st.Deliveries
+	before := len(all.List)
+	tx.TrackPop(from, front, []resp.Value{resp.Str(element)}, nil)
+	if len(all.List) > before {
+		all.List[before].To = &Destination{string(to), toFront}
 	}
 }
 
@@ -174,6 +195,7 @@ const (
 	endNone // of a sorted set
 
 	endExpires = 0x80 // added to the end if a deadline follows
+	endMoved   = 0x40 // likewise for a Destination, as its end and its key
 )
 
 // Encode writes pops, of which there must be some.
@@ -212,12 +234,20 @@ func (p *Delivery) encodeEnd(e *value.Encoder) {
 	case p.Front:
 		end = endFront
 	}
-	if p.ExpireAt == 0 {
-		e.Byte(end)
-		return
+	if p.ExpireAt != 0 {
+		end |= endExpires
 	}
-	e.Byte(end | endExpires)
-	e.Fixed64(uint64(p.ExpireAt))
+	if p.To != nil {
+		end |= endMoved
+	}
+	e.Byte(end)
+	if p.ExpireAt != 0 {
+		e.Fixed64(uint64(p.ExpireAt))
+	}
+	if p.To != nil {
+		e.Byte(byte(Bool(p.To.Front).Int))
+		e.String(p.To.Key)
+	}
 }
 
 // Decode reads what Encode wrote, for a state at a level. Elements share the strings of the origins' replies again.
@@ -240,6 +270,14 @@ func (all *Deliveries) Decode(d *value.Decoder, at uint64, origins map[uint64]La
 			end &^= endExpires
 			if p.ExpireAt = int64(d.Fixed64()); p.ExpireAt <= 0 {
 				d.Fail("deadline of a pop that is wrong")
+			}
+		}
+		if end&endMoved != 0 && level.Waiters.On(at) {
+			end &^= endMoved
+			to := d.Byte()
+			p.To = &Destination{d.String(), to == endFront}
+			if to > endFront || end > endFront {
+				d.Fail("move that is wrong")
 			}
 		}
 		if p.Front = end == endFront; end == endNone {

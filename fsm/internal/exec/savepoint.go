@@ -8,6 +8,7 @@ import (
 // A Mark is a position in the undo log and in each list of the outbox.
 type Mark struct {
 	messages, signals, refused, deleted, actions, panics, flows int
+	notices, ready                                              int
 	undo                                                        keyspace.UndoMark
 	Effects                                                     replication.Mark
 }
@@ -15,8 +16,8 @@ type Mark struct {
 // Mark returns the present position.
 func (s *Store) Mark() Mark {
 	return Mark{
-		len(s.Messages), len(s.Signals), len(s.Refused), len(s.Deleted), len(s.Actions), len(s.Panics), len(s.Flows), s.Keys.Undo.Mark(),
-		s.Recorder.Mark(),
+		len(s.Messages), len(s.Signals), len(s.Refused), len(s.Deleted), len(s.Actions), len(s.Panics), len(s.Flows),
+		len(s.Notices), len(s.Waiters.ready), s.Keys.Undo.Mark(), s.Recorder.Mark(),
 	}
 }
 
@@ -25,6 +26,8 @@ func (s *Store) DropOutbox(m Mark) {
 	s.Messages, s.Signals = s.Messages[:m.messages], s.Signals[:m.signals]
 	s.Refused, s.Deleted = s.Refused[:m.refused], s.Deleted[:m.deleted]
 	s.Actions, s.Panics, s.Flows = s.Actions[:m.actions], s.Panics[:m.panics], s.Flows[:m.flows]
+	s.Notices = s.Notices[:m.notices]
+	s.Waiters.keepReady(m.ready)
 	s.Recorder.Drop(m.Effects)
 }
 

@@ -22,7 +22,7 @@ type Signal struct {
 
 // Signal records that o was created or is about to change.
 func (tx *Tx) Signal(o *keyspace.Object) {
-	if tx.st.Listens && (o.Kind == keyspace.List || o.Kind == keyspace.ZSet || o.Kind == keyspace.Stream) {
+	if tx.st.signals() && (o.Kind == keyspace.List || o.Kind == keyspace.ZSet || o.Kind == keyspace.Stream) {
 		tx.st.AddSignal(Signal{DB: tx.DB, Key: o.Key})
 	}
 }
@@ -36,7 +36,7 @@ func SignalClaimable(tx *Tx, key []byte) {
 
 // signalGone is Store.signalGone for the selected database.
 func (tx *Tx) signalGone(key []byte, o *keyspace.Object) {
-	if tx.st.Listens {
+	if tx.st.signals() {
 		tx.st.signalGone(tx.DB, string(key), o)
 	}
 }
@@ -48,11 +48,17 @@ func (s *Store) signalGone(db int, key string, o *keyspace.Object) {
 	}
 }
 
+// signals reports whether anybody wants them.
+func (s *Store) signals() bool { return s.Listens || s.Waiters.Len() > 0 }
+
 // MaxSignals bounds the signals of an entry. Beyond it all keys of all databases are signalled.
 const MaxSignals = 1 << 16
 
 // AddSignal adds a signal unless it repeats the last one, as those of a script in a loop do.
 func (s *Store) AddSignal(sig Signal) {
+	if s.Waiters.Len() > 0 && !sig.Claimable {
+		s.Waiters.hear(sig)
+	}
 	switch n := len(s.Signals); {
 	case !s.Listens, n > MaxSignals, n > 0 && s.Signals[n-1] == sig:
 	case n == MaxSignals:

@@ -3,6 +3,7 @@ package exec
 import (
 	"strings"
 
+	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -22,6 +23,7 @@ func (l *Lookups) count(found bool) {
 // Calls count the commands that scripts have called, for the statistics of the node whose
 // clients ran them. They are not replicated. The zero Calls is empty.
 type Calls struct {
+	Lookups  Lookups // of the reads among the node's writes
 	Commands map[*Command]*CallCount
 	Errors   map[string]uint64 // by first word, without those that a script returned to its client
 }
@@ -76,4 +78,15 @@ func UncountError(c *Calls, v resp.Value) {
 func codeOf(v resp.Value) string {
 	code, _, _ := strings.Cut(v.Str, " ")
 	return code
+}
+
+// Any reports whether anything was counted.
+func (c *Calls) Any() bool { return c.Commands != nil || c.Lookups != Lookups{} }
+
+// BeginCommand is called for each command of a group.
+func (tx *Tx) BeginCommand(c *Command, args [][]byte, typed []bool) {
+	tx.Args, tx.Typed, tx.Reads, tx.Lookups = args, typed, c.Flags&spec.Read != 0, nil
+	if tx.Reads && tx.Calls != nil {
+		tx.Lookups = &tx.Calls.Lookups
+	}
 }

@@ -22,6 +22,7 @@ type Store struct {
 	Keys    keyspace.Keyspace
 	Origins map[uint64]LastBatch
 	Scripts cache.Scripts
+	Waiters Waiters
 
 	// The rest is not replicated.
 	counters

@@ -20,6 +20,7 @@ type Tx struct {
 	DB    int
 	Now   int64  // milliseconds since 1970
 	Skip  bool   // skip the rest of the group
+	Dry   bool   // the command may write, but runs as a read; see AboutToChange
 	Woken bool   // the next command is a blocking one whose client has waited
 	Typed []bool // which arguments are encoded values; nil for none
 	Rand  *PRNG
@@ -78,7 +79,10 @@ func (s *Store) ReuseTx(tx *Tx, write bool) *Tx {
 func (tx *Tx) Keys() *keyspace.DB { return &tx.st.Keys.DBs[tx.DB] }
 
 // Keyspace returns all databases. Changes through it are seen by no client, so they are for the hidden ones.
-func (tx *Tx) Keyspace() *keyspace.Keyspace { return &tx.st.Keys }
+func (tx *Tx) Keyspace() *keyspace.Keyspace {
+	tx.AboutToChange()
+	return &tx.st.Keys
+}
 
 // Epoch returns the epoch for new containers.
 func (tx *Tx) Epoch() uint64 { return tx.st.Keys.Epoch() }
@@ -87,7 +91,10 @@ func (tx *Tx) Epoch() uint64 { return tx.st.Keys.Epoch() }
 func (tx *Tx) Settings() *settings.Settings { return tx.st.Settings }
 
 // NewDeadlines counts those that commands set on fields and jobs, so that expiry can keep up.
-func (tx *Tx) NewDeadlines() *NewDeadlines { return &tx.st.Entry.Deadlines }
+func (tx *Tx) NewDeadlines() *NewDeadlines {
+	tx.AboutToChange()
+	return &tx.st.Entry.Deadlines
+}
 
 // Store returns all that is replicated. It is not for commands on data, which test/arch checks.
 func (tx *Tx) Store() *Store { return tx.st }
@@ -142,7 +149,8 @@ func (tx *Tx) Put(key []byte, o *keyspace.Object) *keyspace.Object {
 
 // Convert is Put for another form of the same value, which clients do not see as an overwrite.
 func (tx *Tx) Convert(key []byte, o *keyspace.Object) *keyspace.Object {
-	if tx.st.Listens {
+	tx.AboutToChange()
+	if tx.st.signals() {
 		tx.signalGone(key, tx.Keys().Get(key))
 	}
 	kept, added := tx.st.Keys.Put(tx.Keys(), key, o)
@@ -172,6 +180,7 @@ func (tx *Tx) Settle(c *Command, args [][]byte) {
 // Edit returns the object at key for changing. O is what Get returned, and must not be
 // used any more.
 func (tx *Tx) Edit(key []byte, o *keyspace.Object) *keyspace.Object {
+	tx.AboutToChange()
 	tx.Signal(o)
 	tx.touch(key)
 	if o.Kind == keyspace.Set || o.Kind == keyspace.Hash {
@@ -182,6 +191,7 @@ func (tx *Tx) Edit(key []byte, o *keyspace.Object) *keyspace.Object {
 
 // Own is Edit without signals. It counts one change per command.
 func (tx *Tx) Own(key []byte, o *keyspace.Object) *keyspace.Object {
+	tx.AboutToChange()
 	if !o.Dirty() {
 		tx.st.Changes++
 	}
@@ -194,6 +204,7 @@ func (tx *Tx) Remove(key []byte) bool {
 	if o == nil {
 		return false
 	}
+	tx.AboutToChange()
 	tx.signalGone(key, o)
 	tx.st.touch(tx.DB, o.Key, writerOf(tx))
 	tx.st.Changes++
@@ -203,6 +214,7 @@ func (tx *Tx) Remove(key []byte) bool {
 
 // Expire sets the deadline of the object at key, which must exist. 0 removes it.
 func (tx *Tx) Expire(key []byte, at int64) {
+	tx.AboutToChange()
 	tx.touch(key)
 	k := tx.Keys()
 	o := k.Get(key)
@@ -214,6 +226,7 @@ func (tx *Tx) Expire(key []byte, at int64) {
 
 // Clear deletes all keys of a database, and the jobs that are out of its lists.
 func (tx *Tx) Clear(db int) {
+	tx.AboutToChange()
 	s := tx.st
 	s.Measure()
 	s.AddSignal(Signal{DB: db, All: true})
@@ -234,6 +247,7 @@ func (tx *Tx) NoteTake() {
 
 // SwapDatabases swaps the contents of two databases.
 func SwapDatabases(tx *Tx, first, second int) {
+	tx.AboutToChange()
 	s := tx.st
 	s.Measure()
 	s.Keys.Swap(first, second)

@@ -141,8 +141,12 @@ func (h *scriptHost) admit(args [][]byte) (*exec.Command, *resp.Value) {
 	if fail != nil {
 		return c, fail
 	}
+	if h.tx.Dry && !c.RunsDry() {
+		h.tx.AboutToChange()
+	}
 	if h.tx.User != nil {
 		if denied := permit(h.tx, c, args); denied.IsError() {
+			h.tx.AboutToChange() // for ACL LOG
 			return c, new(denied)
 		}
 	}

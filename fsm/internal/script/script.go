@@ -133,8 +133,11 @@ func evalCached(tx *exec.Tx, args [][]byte, readOnly bool) resp.Value {
 func evalBody(tx *exec.Tx, sha, body string, keys, argv [][]byte, readOnly bool) resp.Value {
 	var p *lua.Program
 	var err error
+	if tx.Dry && !tx.Store().Scripts.Compiled(sha) {
+		tx.AboutToChange()
+	}
 	chargeCompile(tx, sha, body)
-	if readOnly && (!tx.Write || !tx.Has(level.KeptScripts)) {
+	if tx.Dry || readOnly && (!tx.Write || !tx.Has(level.KeptScripts)) {
 		p, err = tx.Store().Scripts.Compile(sha, body, scriptForm(tx))
 	} else {
 		tx.Allocate(keyspace.UndoBytes + keyspace.CopyBytes)

@@ -37,7 +37,8 @@ type Data interface {
 	// Write has the group's commands applied exactly once, with nothing in between. It
 	// returns a reply for each command, and the index of their log entry. The group must not
 	// change before Write returns. Errors are ErrNoLeader and ErrUnknown. A group that Yields may
-	// get fewer replies, or none: its other commands were not applied.
+	// get fewer replies, or none: its other commands were not applied. One that MayRead
+	// may be answered without an entry.
 	Write(ctx context.Context, db int, g *fsm.Group) (replies []resp.Value, index uint64, err error)
 
 	// Read answers a read from this node's state, once that holds all that any client of
@@ -54,32 +55,24 @@ type Data interface {
 	// the node was started.
 	Settle(ctx context.Context) error
 
-	// Ready reports whether a blocking command should be tried at once: it finds something,
-	// or fails, and nobody else waits for the same.
-	Ready(db int, w fsm.Wait) bool
-
-	// Queue adds a blocked client to those of all nodes, who are served in the order of
-	// their arrival. The node calls turn when the client should try again, by Write. First
-	// says that a key has the wrong type, which only a client that has just come is told.
-	// Turn must not block.
-	Queue(db int, w fsm.Wait, turn func(first bool)) Place
-
-	// Taken waits a short time for the clients that were given a turn for a key, until they
-	// have taken what is there.
-	Taken(ctx context.Context, db int, key []byte)
+	// Listen has wake called whenever a client in a blocking command should look at its place, or try again. The number
+	// is that of its wait; see fsm.Group.AddWait. Wake must not block.
+	Listen(number uint64, db int, w fsm.Wait, wake func()) Place
 
 	// Level returns the cluster's level, as this node's state has it.
 	Level() uint64
 }
 
-// A Place is that of a blocked client among those that wait.
+// A Place is where a blocked client hears from the state.
 type Place interface {
-	// Known is closed when the leader knows of the client, and the client has had the turn
-	// that was there for it on arrival. It stays open while earlier clients try.
-	Known() <-chan struct{}
-	// Stay keeps the place, after a turn that found nothing.
-	Stay()
-	// Leave gives the place up: the client was served, or has gone.
+	// Served returns the reply that the state has for the client, and the index of its entry. That is 0 if there is none yet.
+	Served() (reply resp.Value, index uint64)
+	// Watch follows each attempt that has found nothing. InState says that the client waits in the state. Otherwise it is
+	// woken when this node's own state has something for it.
+	Watch(inState bool)
+	// Behind reports whether this node applies the log too late for either.
+	Behind() bool
+	// Leave gives the place up.
 	Leave()
 }
 
@@ -87,6 +80,9 @@ type Place interface {
 type Cluster interface {
 	// Leads reports whether this node is the leader, as far as it knows.
 	Leads() bool
+
+	// HasLeader reports whether it knows of any.
+	HasLeader() bool
 
 	// Leader returns the leader, and waits a short time for one.
 	Leader(ctx context.Context) (Member, error)

@@ -44,6 +44,9 @@ func (a *absences) await(id raft.ServerID, term uint64, sent time.Time) {
 	}
 }
 
+// LastAnswer returns when this node, as a leader, sent the last message that a member has answered.
+func (g *Group) LastAnswer(id string) time.Time { return g.out.absences.lastAnswer(raft.ServerID(id)) }
+
 func (a *absences) lastAnswer(id raft.ServerID) time.Time {
 	a.mu.Lock()
 	defer a.mu.Unlock()

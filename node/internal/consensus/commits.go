@@ -51,6 +51,7 @@ type lastAppend struct {
 	request   raft.AppendEntriesRequest // without its entries
 	end       uint64                    // index of its last entry
 	committed uint64                    // the highest commit index that Raft was given since
+	early     uint64                    // likewise by commitSynced; it is committed only if Raft has accepted the message
 }
 
 // addCommit adds what is known to be committed to a message on its way to Raft. The index is
@@ -65,27 +66,31 @@ func (f *inbound) addCommit(q *raft.AppendEntriesRequest) {
 		f.commits.learn(q.Term, q.LeaderCommitIndex)
 		q.LeaderCommitIndex = given
 	}
-	f.last = lastAppend{*q, end, q.LeaderCommitIndex}
+	f.last = lastAppend{request: *q, end: end, committed: q.LeaderCommitIndex}
 	f.last.request.Entries = nil
+	f.commitSynced(q)
 }
 
 // deliverCommit repeats the leader's last message with a newer commit index, if Raft has that
 // entry. Otherwise addCommit adds the index to the message that brings it. Raft checks that the
 // entry is of the leader's term, which proves that the logs match up to there.
 func (f *inbound) deliverCommit() {
-	index := f.commits.in(f.last.request.Term)
-	if index <= f.last.committed || index > f.last.end || f.backlog.full(f.last.committed) {
+	given := max(f.last.committed, f.last.early)
+	if index := f.commits.in(f.last.request.Term); index <= f.last.end && !f.backlog.full(f.last.committed) {
+		f.last.committed = max(f.last.committed, index)
+	}
+	f.last.early = max(f.last.early, f.committableEarly())
+	index := max(f.last.committed, f.last.early)
+	if index == given {
 		return
 	}
-	f.last.committed = index
 	q := f.last.request
 	q.PrevLogEntry, q.PrevLogTerm, q.LeaderCommitIndex = index, q.Term, index
 	f.align(&q)
 	f.inject(&q)
 }
 
-// AppendCommit adds to the leader's reply that index is committed. Older versions do not read
-// that far.
+// AppendCommit adds to the leader's reply that index is committed.
 func (g *Group) AppendCommit(reply []byte, index uint64) []byte {
 	return codec.AppendUvarints(reply, g.Term(), index)
 }

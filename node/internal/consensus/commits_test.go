@@ -91,7 +91,7 @@ func TestUnsyncedIsNotCommitted(t *testing.T) {
 		leader.machine.SlowDisk(2 * time.Second)
 		go leader.Propose(func() ([]byte, error) { return entry("entry"), nil })
 		time.Sleep(time.Second)
-		index, err := leader.ReadIndex(t.Context(), leader.Term(), Requester{}, leader.AskTerm)
+		index, _, err := leader.ReadIndex(t.Context(), leader.Term(), Requester{}, leader.AskTerm)
 		if err != nil || index != before || leader.CommitIndex() != before+1 {
 			t.Errorf("read index %d, %v; Raft has committed %d, and %d is synced", index, err, leader.CommitIndex(), before)
 		}

@@ -66,6 +66,7 @@ type Group struct {
 	leaders  *lead.Tracker
 	tenure   tenure
 	reads    readIndex
+	early    earlyCommits
 	members  atomic.Pointer[memberCache]
 	watching atomic.Pointer[string] // see Progress.Watching
 	refused  atomic.Uint64          // index of the last snapshot that was offered, if the disk has no room for it
@@ -85,6 +86,7 @@ func Open(cfg Config, m StateMachine) (*Group, error) {
 		timeouts:  &timeouts{heartbeat: cfg.HeartbeatTimeout, election: cfg.ElectionTimeout, most: maxRaised},
 		proposing: task.NewMutex(), changing: task.NewMutex(),
 		reads:    readIndex{limit: cfg.ReadIndexTimeout, hedge: 2 * time.Millisecond},
+		early:    earlyCommits{mostVoters: 3},
 		spreader: newSpreader(), stopped: make(chan struct{}),
 	}
 	g.tenure.changed = make(chan struct{})

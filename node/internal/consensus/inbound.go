@@ -36,6 +36,7 @@ type inbound struct {
 
 	heartbeats heartbeats
 	commits    commits
+	synced     commits // see Group.LearnSynced
 	backlog    backlog
 	contact    atomic.Pointer[contact] // see excusePauses
 	voteTerm   atomic.Uint64           // the latest term in which another node asked for a vote

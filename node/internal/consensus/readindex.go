@@ -31,22 +31,24 @@ type readIndex struct {
 }
 
 // ReadIndex returns an index that covers everything that was acknowledged or read anywhere before
-// the call. This node must have been Established in the term. The error is ErrNotLeader.
+// the call, and how much of that this node knows to be committed. This node must have been Established
+// in the term. The error is ErrNotLeader.
 //
-// That is the commit index, since a follower may have applied an entry before its leader has. It
-// is taken first, and a majority is asked for its terms afterwards. If nobody was elected by then,
-// no other node has acknowledged anything beyond that index. Raft's VerifyLeader will not do: it
-// also counts responses to messages from before the call, so a leader that was paused would still
+// That is the commit index or the entry that was last vouched for, since a follower may have applied
+// either before its leader has. It is taken first, and a majority is asked for its terms afterwards. If nobody
+// was elected by then, no other node has acknowledged anything beyond that index. Raft's VerifyLeader will
+// not do: it also counts responses to messages from before the call, so a leader that was paused would still
 // believe that it leads.
-func (g *Group) ReadIndex(ctx context.Context, term uint64, from Requester, ask TermFunc) (uint64, error) {
+func (g *Group) ReadIndex(ctx context.Context, term uint64, from Requester, ask TermFunc) (index, committed uint64, err error) {
 	if g.established.Load() != term {
-		return 0, ErrNotLeader
+		return 0, 0, ErrNotLeader
 	}
-	index := g.cfg.Dir.Committable(g.CommitIndex())
+	committed = g.cfg.Dir.Committable(g.CommitIndex())
+	index = max(committed, g.early.vouched.in(term))
 	if !g.confirm(ctx, term, from, ask) {
-		return 0, ErrNotLeader
+		return 0, 0, ErrNotLeader
 	}
-	return index, nil
+	return index, committed, nil
 }
 
 // confirm reports whether a majority of the voters, asked now, know of no later term.

@@ -101,7 +101,7 @@ func TestReadIndexIsCommitIndex(t *testing.T) {
 		leader.journal.gate.Store(&gate)
 		go leader.Propose(func() ([]byte, error) { return entry("entry"), nil })
 		time.Sleep(time.Second)
-		if index, err := leader.ReadIndex(t.Context(), leader.Term(), Requester{}, leader.AskTerm); err != nil || index != before+1 {
+		if index, _, err := leader.ReadIndex(t.Context(), leader.Term(), Requester{}, leader.AskTerm); err != nil || index != before+1 {
 			t.Errorf("read index %d, %v; %d is committed", index, err, before+1)
 		}
 		close(gate)
@@ -117,11 +117,11 @@ func TestReadIndexWaitsForTerm(t *testing.T) {
 		}
 		n := c.leader()
 		term, established := n.Established()
-		if index, err := n.ReadIndex(t.Context(), term, Requester{}, n.AskTerm); err == nil || established {
+		if index, _, err := n.ReadIndex(t.Context(), term, Requester{}, n.AskTerm); err == nil || established {
 			t.Errorf("read index %d before the term's first entry", index)
 		}
 		n.write("entry")
-		if index, err := n.ReadIndex(t.Context(), term, Requester{}, n.AskTerm); err != nil || index != n.LastIndex() {
+		if index, _, err := n.ReadIndex(t.Context(), term, Requester{}, n.AskTerm); err != nil || index != n.LastIndex() {
 			t.Errorf("read index %d of %d, %v", index, n.LastIndex(), err)
 		}
 	})
@@ -135,7 +135,7 @@ func TestReadIndexIgnoresLease(t *testing.T) {
 		c.isolate(old)
 		c.others(old)[0].Campaign()
 		c.leaderOf(c.others(old)...).write("newer")
-		if index, err := old.ReadIndex(t.Context(), term, Requester{}, old.AskTerm); err == nil || !old.Leads() {
+		if index, _, err := old.ReadIndex(t.Context(), term, Requester{}, old.AskTerm); err == nil || !old.Leads() {
 			t.Errorf("read index %d, %v; it believes that it leads: %v", index, err, old.Leads())
 		}
 	}, patient)

@@ -19,6 +19,7 @@ import (
 const (
 	CallBatch     = 'b' // a batch of writes, for the leader
 	CallBatchFull = 'B' // the same, with all replies sent back however large they are
+	CallBatchSync = 'E' // the same, answered without replies once the leader has synced it, if the caller may then commit it
 	CallReadIndex = 'i' // the index and time of a linearizable read
 	CallTerm      = 't' // a voter's term
 	CallTime      = 'c' // its term and its clock
@@ -26,19 +27,17 @@ const (
 	CallPromise   = 'p' // to join a new cluster and no other
 	CallJoin      = 'j' // to be added to the cluster
 	CallAdmin     = 'a' // an operator's request, for the leader
-	CallReport    = 'w' // to the leader: blocked clients
-	CallWakeups   = 'u' // from the leader: blocked clients that should try again
-	CallAsk       = 'q' // about another node's clients
-	CallTaken     = 'k' // answered once the clients blocked on a key have popped what was pushed
-	CallMoved     = 'm' // answered once blocked clients have moved what was pushed to other lists
-	CallRemoved   = 'x' // an operator has removed a member
-	CallAudit     = 'd' // compares the replicas, and replaces one that has diverged
-	CallWatch     = 's' // never answered: the caller learns when the connection breaks
-	CallSecrets   = 'e' // fingerprints of the secrets that a node derives from its passwords
-	CallOffer     = 'o' // from the leader: the segments of its snapshot; answered with those that are missing
-	CallSegment   = 'g' // from the leader: a piece of one of them
-	CallLinkKey   = 'y' // brings or asks for the key that encrypts the password of the cluster's primary
-	CallTimeline  = 'l' // the terms in which the leader's committed entries were written
+	CallReport    = 'w' // to the leader, from f45931dc: blocked clients
+	// f45931dc also sends 'u', 'k' and 'm', and does without an answer.
+	CallAsk      = 'q' // about another node's clients
+	CallRemoved  = 'x' // an operator has removed a member
+	CallAudit    = 'd' // compares the replicas, and replaces one that has diverged
+	CallWatch    = 's' // never answered: the caller learns when the connection breaks
+	CallSecrets  = 'e' // fingerprints of the secrets that a node derives from its passwords
+	CallOffer    = 'o' // from the leader: the segments of its snapshot; answered with those that are missing
+	CallSegment  = 'g' // from the leader: a piece of one of them
+	CallLinkKey  = 'y' // brings or asks for the key that encrypts the password of the cluster's primary
+	CallTimeline = 'l' // the terms in which the leader's committed entries were written
 )
 
 // A Client sends a request, which begins with its kind, to the node at an address and returns the

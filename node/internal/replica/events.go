@@ -92,7 +92,7 @@ func (m *machine) publish(live bool) {
 	if flows := m.state.TakeFlows(); len(flows) > 0 {
 		m.events.Flowed(m.state.LogTime(), flows)
 	}
-	if calls := m.state.TakeCalls(); calls.Commands != nil {
+	if calls := m.state.TakeCalls(); calls.Any() {
 		m.events.Called(calls)
 	}
 	m.events.Fed(m.state.Effects())

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"log/slog"
 	"math"
-	"sync/atomic"
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
@@ -15,6 +14,7 @@ import (
 	"github.com/trivetdb/trivet/node/internal/consensus"
 	"github.com/trivetdb/trivet/node/internal/consensus/lead"
 	"github.com/trivetdb/trivet/node/internal/peer"
+	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/transport"
 )
@@ -26,10 +26,11 @@ const (
 	replyUnknown     = 'm' // perhaps applied
 	replyFull        = 'f' // follows replyNotProposed: the disk is full
 	replyWithheld    = 'h' // applied; the replies are large, and the caller finds them in its own state
+	replySynced      = 's' // durable on the leader; see early.go
 )
 
-// outcomeMoving is set in the outcome of a batch while blocked clients move elements to other lists.
-const outcomeMoving = 0x80
+// outcomeBits are those of an fsm.Outcome. A leader of f45931dc may set another.
+const outcomeBits = 0x7f
 
 // withheldTimeout is how long a node waits for its own state to have large replies before it asks
 // the leader for them. It may be far behind, or have no disk space.
@@ -56,34 +57,42 @@ type forwarder struct {
 	await     func(ctx context.Context, index uint64) error // until the entry is applied here
 	call      peer.Client
 	log       *slog.Logger
-	moving    *atomic.Bool // Blocking's
+
+	// Only send uses these, for one batch at a time.
+	late  time.Time  // when this node last failed to apply its own batch in time
+	waits task.Calls // of awaitOwn
 }
 
 func (f *forwarder) register(r *peer.Router) {
-	r.Handle(peer.CallBatch, func(ctx context.Context, body []byte) ([]byte, error) { return f.serve(ctx, body, false), nil })
-	r.Handle(peer.CallBatchFull, func(ctx context.Context, body []byte) ([]byte, error) { return f.serve(ctx, body, true), nil })
+	for _, kind := range []byte{peer.CallBatch, peer.CallBatchFull, peer.CallBatchSync} {
+		r.Handle(kind, func(ctx context.Context, body []byte) ([]byte, error) { return f.serve(ctx, body, kind), nil })
+	}
 }
 
 // send is the proposer's sendFunc.
 func (f *forwarder) send(ctx context.Context, to lead.Leader, b *fsm.Batch) (uint64, fsm.Result, error) {
 	if string(to.ID) == f.group.ID() {
-		return f.submit(ctx, b)
+		o := f.submit(ctx, b, false)
+		return o.index, o.result, o.err
+	}
+	if f.keepsUp() {
+		return f.callLeader(ctx, string(to.Addr), b, peer.CallBatchSync)
 	}
 	return f.callLeader(ctx, string(to.Addr), b, peer.CallBatch)
 }
 
 // submit puts a batch into the log, if this node leads. The replies come from the leader's state, so
 // a leader that has diverged leaves the batch to its successor.
-func (f *forwarder) submit(ctx context.Context, b *fsm.Batch) (uint64, fsm.Result, error) {
+func (f *forwarder) submit(ctx context.Context, b *fsm.Batch, early bool) outcome {
 	if f.group.Quarantined() {
-		return 0, fsm.Result{}, consensus.ErrNotProposed
+		return outcome{err: consensus.ErrNotProposed}
 	}
-	return f.sequencer.submit(ctx, b)
+	return f.sequencer.await(ctx, b, early)
 }
 
 // serve answers another node's batch. Large replies would hold up other messages on the connection,
-// so they are sent only if full is set, and they are not too large.
-func (f *forwarder) serve(ctx context.Context, body []byte, full bool) []byte {
+// so they are sent only for CallBatchFull, and if they are not too large.
+func (f *forwarder) serve(ctx context.Context, body []byte, kind byte) []byte {
 	b, err := fsm.DecodeBatch(body)
 	if err == nil {
 		err = fsm.CheckBody(b.Body, f.machine.Level())
@@ -92,7 +101,8 @@ func (f *forwarder) serve(ctx context.Context, body []byte, full bool) []byte {
 		f.log.Error("refused invalid writes from another node, which would have crashed every node: please report this bug", "origin", b.Origin.ID, "err", err)
 		return []byte{replyNotProposed}
 	}
-	index, result, err := f.submit(ctx, &b)
+	o := f.submit(ctx, &b, kind == peer.CallBatchSync)
+	index, result, err := o.index, o.result, o.err
 	switch {
 	case errors.Is(err, errFull):
 		return []byte{replyNotProposed, replyFull}
@@ -100,12 +110,11 @@ func (f *forwarder) serve(ctx context.Context, body []byte, full bool) []byte {
 		return []byte{replyNotProposed}
 	case err != nil:
 		return []byte{replyUnknown}
-	}
-	if f.machine.dispatcher.Moving() {
-		result.Outcome |= outcomeMoving
+	case o.synced != 0:
+		return codec.AppendUvarints(append(make([]byte, 0, resultOverhead), replySynced), o.synced, index)
 	}
 	most := MaxWhole
-	if full {
+	if kind == peer.CallBatchFull {
 		most = f.mostCopied() // beyond it the caller waits for its own state once more
 	}
 	size := weight(result.Replies)
@@ -143,6 +152,7 @@ func weight(replies []resp.Value) (size int) {
 
 // callLeader sends a batch to another node, as a call of a kind.
 func (f *forwarder) callLeader(ctx context.Context, addr string, b *fsm.Batch, kind byte) (uint64, fsm.Result, error) {
+	began := time.Now()
 	reply, err := f.call(ctx, addr, b.Append(append(make([]byte, 0, len(b.Body)+callOverhead), kind)))
 	switch {
 	case errors.Is(err, transport.ErrNotSent):
@@ -153,10 +163,12 @@ func (f *forwarder) callLeader(ctx context.Context, addr string, b *fsm.Batch, k
 		return 0, fsm.Result{}, errFull
 	case reply[0] == replyNotProposed:
 		return 0, fsm.Result{}, consensus.ErrNotProposed
+	case reply[0] == replySynced:
+		return f.commitOwn(ctx, addr, b, reply[1:], time.Since(began))
 	case len(reply) > 2 && reply[0] == replyWithheld:
 		index, size := binary.Uvarint(reply[2:])
 		bytes, _ := binary.Uvarint(f.group.LearnCommit(reply[2+max(size, 0):]))
-		return f.withheldResult(ctx, addr, b, withheld{f.outcome(fsm.Outcome(reply[1])), index, int64(bytes)})
+		return f.withheldResult(ctx, addr, b, withheld{fsm.Outcome(reply[1] & outcomeBits), index, int64(bytes)})
 	}
 	f.machine.views.Pace(len(reply))
 	index, result, rest, err := decodeResult(reply[1:])
@@ -165,14 +177,16 @@ func (f *forwarder) callLeader(ctx context.Context, addr string, b *fsm.Batch, k
 		return 0, fsm.Result{}, consensus.ErrUnknown
 	}
 	f.group.LearnCommit(rest)
-	result.Outcome = f.outcome(result.Outcome)
 	return index, result, nil
 }
 
-// outcome takes the flag off an outcome that the leader has sent.
-func (f *forwarder) outcome(sent fsm.Outcome) fsm.Outcome {
-	f.moving.Store(sent&outcomeMoving != 0)
-	return sent &^ outcomeMoving
+// askAgain sends a batch that may be in the log, so that the leader answers it without applying it twice.
+func (f *forwarder) askAgain(ctx context.Context, addr string, b *fsm.Batch, kind byte) (uint64, fsm.Result, error) {
+	index, result, err := f.callLeader(ctx, addr, b, kind)
+	if err != nil {
+		err = consensus.ErrUnknown // whatever became of this call
+	}
+	return index, result, err
 }
 
 // withheld is the leader's answer to a batch with large replies.
@@ -186,34 +200,29 @@ type withheld struct {
 // entry. If that takes too long, and there is memory for a copy, it sends the batch again under the
 // same number, so that the leader answers it without applying it.
 func (f *forwarder) withheldResult(ctx context.Context, addr string, b *fsm.Batch, w withheld) (uint64, fsm.Result, error) {
-	for !f.awaitOwn(ctx, w.index) {
+	for !f.awaitOwn(ctx, w.index, withheldTimeout) {
 		if !f.machine.governor.relief.Fits(replyCopies * w.bytes) {
 			if lead.Retry(ctx); ctx.Err() != nil {
 				return 0, fsm.Result{}, consensus.ErrUnknown
 			}
 			continue
 		}
-		index, result, err := f.callLeader(ctx, addr, b, peer.CallBatchFull)
-		if err != nil {
-			err = consensus.ErrUnknown // whatever became of this call, the batch was applied
-		}
-		return index, result, err
+		return f.askAgain(ctx, addr, b, peer.CallBatchFull)
 	}
-	result := fsm.Result{Outcome: w.outcome}
-	f.machine.view(func(s *fsm.State) { result.Replies = s.Replies(b) })
-	if result.Replies == nil { // this node was removed
+	_, replies := f.ownReplies(b)
+	if replies == nil { // this node was removed
 		return 0, fsm.Result{}, consensus.ErrUnknown
 	}
-	return w.index, result, nil
+	return w.index, fsm.Result{Outcome: w.outcome, Replies: replies}, nil
 }
 
 // awaitOwn reports whether this node has applied an entry in good time.
-func (f *forwarder) awaitOwn(ctx context.Context, index uint64) bool {
+func (f *forwarder) awaitOwn(ctx context.Context, index uint64, patience time.Duration) bool {
 	for {
-		soon, cancel := context.WithTimeout(ctx, withheldTimeout)
+		soon := f.waits.Begin(ctx, context.Background(), patience)
 		err := f.await(soon, index)
 		late := soon.Err() != nil && ctx.Err() == nil
-		cancel()
+		f.waits.End()
 		if _, busy := f.machine.activity.advancing(); err == nil || !late || !busy || f.machine.applied.load()+nearlyApplied < index {
 			return err == nil
 		}
@@ -225,7 +234,7 @@ var errTruncated = errors.New("truncated reply")
 // decodeResult reads the reply to a batch, and returns what follows it.
 func decodeResult(b []byte) (index uint64, result fsm.Result, rest []byte, err error) {
 	d := codec.Decoder{Rest: b}
-	result.Outcome = fsm.Outcome(d.Byte())
+	result.Outcome = fsm.Outcome(d.Byte() & outcomeBits)
 	index, count := d.Uvarint(), d.Uvarint()
 	if b = d.Rest; d.Bad || count > uint64(len(b)) {
 		return 0, result, nil, errTruncated

@@ -19,10 +19,10 @@ func (r *Replica) lead(ctx context.Context) {
 	if !ok {
 		return
 	}
-	r.machine.dispatcher.Open(term)
-	defer r.machine.dispatcher.Close(term)
 	r.log.Info("leading", "term", term)
+	silent := silenceWatch{Replica: r}
 	tick.Every(ctx.Done(), expiryPeriod, func() {
+		silent.check(ctx, expiryPeriod)
 		r.expire(ctx)
 		r.setTimeBack(ctx)
 	})

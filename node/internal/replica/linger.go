@@ -6,8 +6,7 @@ import (
 )
 
 // A log entry costs the cluster as much as twenty small requests do. So a batch lingers for the
-// sessions that were just answered, which would otherwise fall into two halves that alternate,
-// and for the pops of the clients that its pushes have woken.
+// sessions that were just answered, which would otherwise fall into two halves that alternate.
 
 const (
 	// lingerStep ends the wait if no write arrives within it.
@@ -21,18 +20,9 @@ const (
 // An expectation is what the next batch lingers for. The queue's lock guards it.
 type expectation struct {
 	writers int // sessions that were answered, less the writes since
-	length  int // of the queue, once it has the pops of all clients that its pushes have woken
 	// Clients that think between their writes are not worth a wait. So after one in vain, skip
 	// batches go without, twice as many each time.
 	backoff, skip int
-}
-
-// arrived counts a write that has brought the queue to a length, and has woken some clients.
-func (e *expectation) arrived(length, woken int) {
-	e.writers = max(0, e.writers-1)
-	if woken > 0 {
-		e.length = max(e.length, length-1) + 1 + woken
-	}
 }
 
 // expect counts writes that are about to be answered.
@@ -52,7 +42,7 @@ func (q *writeQueue) expect(writes []*write) {
 
 // isComplete reports whether the queue has what a batch lingers for. The caller holds mu.
 func (q *writeQueue) isComplete() bool {
-	return q.expected.writers <= len(q.writes)/16 && len(q.writes) >= q.expected.length || q.bytes >= maxEntry
+	return q.expected.writers <= len(q.writes)/16 || q.bytes >= maxEntry
 }
 
 // linger waits for the writes that are about to arrive.
@@ -60,8 +50,8 @@ func (q *writeQueue) linger() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	e := &q.expected
-	if len(q.writes)+e.writers <= 1 && e.length == 0 {
-		return // a lone client
+	if len(q.writes)+e.writers <= 1 && (!q.due || e.writers == 0) {
+		return // a lone client, whose next write no piggyback would get ahead of
 	}
 	expectedWriters := e.writers > 0
 	for steps := 0; !q.isComplete() && steps < lingerSteps; steps++ {

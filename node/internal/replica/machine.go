@@ -2,7 +2,6 @@ package replica
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -25,18 +24,14 @@ import (
 	"github.com/trivetdb/trivet/node/internal/waiting"
 )
 
-// A machine guards the state, and implements consensus.StateMachine. The dispatcher and the stream
-// waiters look at the state while they hold their own locks, so they must not be called with mu
-// held, except for Len.
+// A machine guards the state, and implements consensus.StateMachine.
 type machine struct {
 	machineConfig
-	dispatcher *waiting.Dispatcher    // has the blocked clients of all nodes, on the leader
-	streams    *waiting.StreamWaiters // this node's clients in XREAD
-	claimers   *waiting.Claimers      // and those in XREADGROUP with CLAIM
-	panicked   func(fsm.Panic)        // events.Panicked, kept so that no read allocates it
-	reported   func(steps int)        // readProgress, likewise
-	allocating func(bytes int)        // see fsm.State.OnAllocation
-	actors     actors                 // of this node's writes
+	blocked    *waiting.Clients
+	panicked   func(fsm.Panic) // events.Panicked, kept so that no read allocates it
+	reported   func(steps int) // readProgress, likewise
+	allocating func(bytes int) // see fsm.State.OnAllocation
+	actors     actors          // of this node's writes
 
 	mu       stateLock // guards what follows
 	state    *fsm.State
@@ -94,7 +89,6 @@ type machineConfig struct {
 	inProgress *store.Applying
 	// saveLevel makes the cluster's level durable, so that older versions refuse the directory.
 	saveLevel func(level uint64) error
-	wake      func(ctx context.Context, addr string, w waiting.Wakeups) error
 	// committed hears the seed of each entry before it is applied.
 	committed func(seed uint64)
 	compute   func(input []byte, progress func(steps int)) // see Config.Compute
@@ -122,9 +116,7 @@ func newMachine(cfg machineConfig) *machine {
 	if m.observer == nil {
 		m.observer = noObserver{}
 	}
-	m.dispatcher = waiting.NewDispatcher(waiting.DispatcherConfig{Self: cfg.self.ID, State: m, Now: m.stampTime, Send: cfg.wake})
-	m.claimers = waiting.NewClaimers(m.view, func() int64 { return m.clock.Local() })
-	m.streams = waiting.NewStreamWaiters(m.view, func() int64 { return m.clock.Local() })
+	m.blocked = waiting.NewClients(m.view, func() int64 { return m.clock.Local() })
 	return m
 }
 
@@ -186,12 +178,8 @@ func (m *machine) Apply(index uint64, data []byte) any {
 			m.log.Warn("applied a long log entry, which kept clients waiting; split such requests if you can", "index", index, "took", took, "commands", m.names(e))
 		})
 	}
-	if m.dispatcher.Len() > 0 {
-		m.dispatcher.Applied(e.Batches, signals)
-	}
 	if len(signals) > 0 {
-		m.streams.Applied(signals)
-		m.claimers.Applied(signals)
+		m.blocked.Applied(signals)
 	}
 	return result
 }
@@ -207,7 +195,7 @@ func (m *machine) apply(index uint64, data []byte, e fsm.Entry, err error) (any,
 	}
 	// Waiters are counted before they look at the state, so either that look or this entry finds
 	// what there is for them.
-	m.state.Listen(m.dispatcher.Len() > 0 || m.streams.Len() > 0 || m.claimers.Len() > 0)
+	m.state.Listen(m.blocked.Watching())
 	tracks := m.events.Tracks()
 	if m.state.Track(tracks); tracks {
 		m.state.TrackWriters(m.actors.client)
@@ -241,6 +229,9 @@ func (m *machine) apply(index uint64, data []byte, e fsm.Entry, err error) (any,
 	m.observer.Applied(index, data, results, m.state)
 	m.publish(index > m.replayed)
 	m.publishActions(index, e, results)
+	if notices := m.state.TakeNotices(); notices != nil {
+		m.blocked.Tell(index, notices)
+	}
 	m.entries.Add(1)
 	m.applied.advance(index)
 	return results, m.state.TakeSignals()
@@ -408,19 +399,4 @@ func (m *machine) view(f func(*fsm.State)) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	f(m.state)
-}
-
-// Elements implements waiting.State.
-func (m *machine) Elements(db int, key string) (kind fsm.WaitKind, n int) {
-	m.view(func(s *fsm.State) { kind, n = s.Elements(db, key, m.clock.Local()) })
-	return kind, n
-}
-
-// maxUnread limits how many unread entries of a consumer group are counted.
-const maxUnread = 1000
-
-// Unread implements waiting.State.
-func (m *machine) Unread(db int, key, group string) (n int, ok bool) {
-	m.view(func(s *fsm.State) { n, ok = s.Unread(db, key, group, m.clock.Local(), maxUnread) })
-	return n, ok
 }

@@ -159,16 +159,16 @@ func TestStreamWaitersRestored(t *testing.T) {
 	go func() { w.CloseWithError(state.Freeze().Encode(w)) }()
 	wait, _ := fsm.Lookup("XREAD").Handler.Wait([][]byte{[]byte("XREAD"), []byte("BLOCK"), []byte("0"), []byte("STREAMS"), []byte("s"), []byte("6")})
 	woken := 0
-	rd := m.streams.Add(3, wait, func(bool) { woken++ })
+	place := m.blocked.Add(1, 3, wait, func() { woken++ })
+	place.Watch(false)
 	if err := m.Restore(r); err != nil || woken != 1 {
 		t.Errorf("%v: %d woken, want 1", err, woken)
 	}
-	m.streams.Replaced()
-	if rd.Stay(); woken != 2 { // it is there still
+	if place.Watch(false); woken != 2 { // it is there still
 		t.Errorf("%d woken, want 2", woken)
 	}
-	rd.Leave()
-	if m.streams.Replaced(); woken != 2 || m.streams.Len() != 0 {
+	place.Leave()
+	if m.blocked.WakeAll(); woken != 2 || m.blocked.Len() != 0 || m.blocked.Watching() {
 		t.Errorf("a client that has left is called, or known")
 	}
 }

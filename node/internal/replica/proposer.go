@@ -16,7 +16,6 @@ import (
 	"github.com/trivetdb/trivet/node/internal/consensus/lead"
 	"github.com/trivetdb/trivet/node/internal/pressure"
 	"github.com/trivetdb/trivet/node/internal/task"
-	"github.com/trivetdb/trivet/node/internal/waiting"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -61,16 +60,15 @@ type proposer struct {
 }
 
 type proposerConfig struct {
-	origin     fsm.Origin
-	leaders    *lead.Tracker
-	dispatcher *waiting.Dispatcher // hears of pushes early
-	timing     Timing
-	delay      *delay
-	send       sendFunc
-	level      func() uint64                     // the cluster's
-	sending    func(seq uint64, writes []*write) // hears of each batch; may be nil
-	views      *pressure.Views                   // may be nil
-	takes      func(bytes int) bool              // whether the disk has space for a large write; may be nil
+	origin  fsm.Origin
+	leaders *lead.Tracker
+	timing  Timing
+	delay   *delay
+	send    sendFunc
+	level   func() uint64                     // the cluster's
+	sending func(seq uint64, writes []*write) // hears of each batch; may be nil
+	views   *pressure.Views                   // may be nil
+	takes   func(bytes int) bool              // whether the disk has space for a large write; may be nil
 	// superseded is called if a later process of this node has written, so that this one never can again. It may be nil.
 	superseded func()
 	// works reports whether a leader answers, and is applying entries or has applied some since
@@ -89,7 +87,6 @@ type write struct {
 	group  *fsm.Group
 	actor  *backend.Actor
 	size   int
-	pushes []fsm.Push // for blocked clients
 	queued time.Time
 	got    []resp.Value // replies so far; group has the remaining commands
 	done   chan written
@@ -108,7 +105,7 @@ func newProposer(cfg proposerConfig) *proposer {
 	}
 	p.turn = task.NewMutex()
 	p.turn.Lock()
-	p.queue = newWriteQueue(cfg.timing.Hold, p.hopeless, cfg.dispatcher)
+	p.queue = newWriteQueue(cfg.timing.Hold, p.hopeless)
 	return p
 }
 
@@ -153,12 +150,7 @@ func (p *proposer) reserve(ctx context.Context, size int64) error {
 func (p *proposer) submit(actor *backend.Actor, db int, g *fsm.Group) ([]resp.Value, uint64, error) {
 	w := p.writes.Get().(*write)
 	w.db, w.group, w.actor, w.size, w.queued = db, g, actor, g.Size(), time.Now()
-	place := g.Place
-	alone := p.queue.add(w)
-	if place != nil {
-		place.Leave()
-	}
-	if alone && !p.sendAlone() {
+	if p.queue.add(w) && !p.sendAlone() {
 		task.Signal(p.queue.nonEmpty)
 	}
 	r := <-w.done

@@ -14,7 +14,6 @@ import (
 	"github.com/trivetdb/trivet/node/internal/consensus"
 	"github.com/trivetdb/trivet/node/internal/consensus/lead"
 	"github.com/trivetdb/trivet/node/internal/task"
-	"github.com/trivetdb/trivet/node/internal/waiting"
 	"github.com/trivetdb/trivet/test/random"
 )
 
@@ -50,9 +49,8 @@ func scripted(t *testing.T, f func(t *testing.T, s *script)) {
 		s.stop = cancel
 		s.proposer = newProposer(proposerConfig{
 			origin: fsm.Origin{ID: 7, Life: 1}, leaders: lead.NewTracker(), timing: timing, delay: &delay{}, send: s.answer,
-			dispatcher: waiting.NewDispatcher(waiting.DispatcherConfig{}),
-			level:      func() uint64 { return fsm.NewestLevel },
-			works:      func(context.Context, lead.Leader) bool { return false },
+			level: func() uint64 { return fsm.NewestLevel },
+			works: func(context.Context, lead.Leader) bool { return false },
 		})
 		s.leaders.Set(leaderA)
 		done := make(chan struct{})

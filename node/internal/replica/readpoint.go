@@ -16,6 +16,8 @@ import (
 type readPoint struct {
 	index uint64
 	now   int64 // the leader's, in Unix milliseconds
+
+	term, committed uint64 // as the leader knows them; only set there
 }
 
 // readPoints gets read points from the leader, and gives them out when this node leads.
@@ -63,10 +65,10 @@ func (p *readPoints) issue(ctx context.Context, from consensus.Requester) (readP
 		return readPoint{}, consensus.ErrNotLeader
 	}
 	now := p.sync.ReadTime() // before the index, so that an entry committed in between is not later
-	index, err := p.group.ReadIndex(ctx, term, from, func(ctx context.Context, m peer.Member) (uint64, error) {
+	index, committed, err := p.group.ReadIndex(ctx, term, from, func(ctx context.Context, m peer.Member) (uint64, error) {
 		return p.sync.Tell(ctx, m, now)
 	})
-	return readPoint{index, now}, err
+	return readPoint{index, now, term, committed}, err
 }
 
 // ask asks the leader once.
@@ -88,7 +90,9 @@ func (p *readPoints) ask(ctx context.Context, addr string) (readPoint, error) {
 	if size <= 0 {
 		return readPoint{}, errTruncated
 	}
-	p.group.LearnCommit(rest[size:])
+	if vouched, size := binary.Uvarint(p.group.LearnCommit(rest[size:])); size > 0 {
+		p.group.LearnSynced(vouched, index)
+	}
 	c.Follow(now)
 	// This node may have completed the majority. So, like a voter that is asked, it records the time
 	// before it looks at its term.
@@ -96,7 +100,7 @@ func (p *readPoints) ask(ctx context.Context, addr string) (readPoint, error) {
 	if p.group.Term() != term {
 		return readPoint{}, consensus.ErrNotLeader
 	}
-	return readPoint{index, now}, nil
+	return readPoint{index: index, now: now}, nil
 }
 
 // serve answers ask.
@@ -110,5 +114,10 @@ func (p *readPoints) serve(ctx context.Context, body []byte) ([]byte, error) {
 		return []byte{replyNotProposed}, nil
 	}
 	reply := binary.AppendVarint(binary.AppendUvarint(append(make([]byte, 0, 32), replyDone), at.index), at.now)
-	return p.group.AppendCommit(reply, at.index), nil
+	reply = p.group.AppendCommit(reply, at.committed)
+	asker := func(m peer.Member) bool { return m.ID == from.ID }
+	if at.index > at.committed && p.group.Vouch(asker, at.term, at.index) { // or the reader would wait for the leader's commit
+		reply = binary.AppendUvarint(reply, at.term)
+	}
+	return reply, nil
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/trivetdb/trivet/node/internal/pressure"
 	"github.com/trivetdb/trivet/node/internal/store"
 	"github.com/trivetdb/trivet/node/internal/task"
+	"github.com/trivetdb/trivet/node/internal/waiting"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -67,7 +68,7 @@ type Replica struct {
 	forwarder *forwarder
 	sequencer *sequencer
 	reader    *reader
-	blocking  *Blocking
+	dryRuns   dryRuns
 	snapshots *snapshotter
 
 	delay         delay
@@ -84,11 +85,10 @@ func Open(cfg Config) (*Replica, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.blocking = &Blocking{addr: c.Addr, call: c.Call}
 	r.machine = newMachine(machineConfig{
 		self: r.origin, clock: cfg.Clock, events: cfg.Events, observer: cfg.Observer, stop: cfg.Tasks.Context().Done(),
 		replayed: replayed, skip: cfg.SkipEntries, inProgress: c.Dir.Applying(),
-		saveLevel: c.Dir.SetLevel, wake: r.blocking.sendWakeups, log: c.Log, compute: cfg.Compute,
+		saveLevel: c.Dir.SetLevel, log: c.Log, compute: cfg.Compute,
 		committed: r.inFlight.committed, cold: c.Dir.Cold(), memory: cfg.Memory, views: cfg.Views,
 	})
 	r.machine.broken = c.Dir.StateDamage() != nil // nothing is applied to it, so nothing may be read
@@ -109,13 +109,14 @@ func Open(cfg Config) (*Replica, error) {
 	r.sync = clock.NewSync(clock.SyncConfig{Clock: cfg.Clock, Group: r.group, Call: c.Call, Router: c.Router, State: r.machine.time.Load})
 	r.sequencer = newSequencer(sequencerConfig{
 		log: r.group, clock: r.sync, room: c.Dir.Room, cutting: c.Dir.Ballast().Lent,
-		proposed: cfg.Events.Proposed, inFlight: &r.inFlight, announce: r.machine.dispatcher.Proposing,
+		proposed: cfg.Events.Proposed, inFlight: &r.inFlight, vouch: r.vouch,
 	})
+	c.Dir.OnDeferredSync(r.sequencer.synced)
 	r.reader = newReader(r.group, r.machine, r.sync, c.Call, c.Router, cfg.Timing, &r.delay)
-	r.forwarder = &forwarder{group: r.group, machine: r.machine, sequencer: r.sequencer, await: r.reader.awaitApplied, call: c.Call, log: c.Log, moving: &r.blocking.moving}
+	r.forwarder = &forwarder{group: r.group, machine: r.machine, sequencer: r.sequencer, await: r.reader.awaitApplied, call: c.Call, log: c.Log}
 	r.forwarder.register(c.Router)
 	r.proposer = newProposer(proposerConfig{
-		origin: r.origin, leaders: r.leaders, dispatcher: r.machine.dispatcher, timing: cfg.Timing, delay: &r.delay,
+		origin: r.origin, leaders: r.leaders, timing: cfg.Timing, delay: &r.delay,
 		send: r.forwarder.send, works: r.leaderWorks, level: r.machine.Level, sending: r.machine.actors.remember, views: cfg.Views,
 		takes: func(bytes int) bool { return budget.takes(bytes, r.Summary().allowance) },
 		superseded: func() {
@@ -123,7 +124,7 @@ func Open(cfg Config) (*Replica, error) {
 		},
 	})
 	r.sequencer.ownFrame = &r.proposer.frame
-	r.blocking.open(r.origin, r.group, r.machine, c.Router)
+	c.Router.Handle(peer.CallReport, waiting.AnswerReport)
 	r.snapshots = &snapshotter{
 		take: r.group.Snapshot, needed: r.group.OldestNeeded, machine: r.machine, dir: c.Dir, log: c.Log, events: cfg.Events,
 		budget: budget, reclaimer: r.machine.reclaimer, diskFull: cfg.DiskFull, turn: task.NewMutex(),
@@ -148,7 +149,6 @@ func (r *Replica) Start() {
 	tasks := r.cfg.Tasks
 	r.group.Start(tasks)
 	r.sync.Start(tasks)
-	r.blocking.start(tasks)
 	tasks.Go(r.sequencer.run)
 	tasks.Go(r.proposer.run)
 	tasks.Go(func(ctx context.Context) { r.group.WhileLeading(ctx, r.lead) })
@@ -161,6 +161,7 @@ func (r *Replica) Start() {
 	tasks.Every(time.Minute, func(context.Context) { r.machine.cold.ExpireCache() })
 	tasks.Every(delayPeriod, (&delayWatcher{Replica: r}).check)
 	tasks.Every(500*time.Millisecond, newLostPops(r).giveBack)
+	tasks.Every(lagPeriod, (&lagWatch{Replica: r}).check)
 	tasks.Every(time.Second, r.proposeFlags)
 	tasks.Every(time.Second, r.compareSkipped)
 }
@@ -171,12 +172,12 @@ func (r *Replica) Close() { r.group.Close() }
 // Group returns the replica's Raft group.
 func (r *Replica) Group() *consensus.Group { return r.group }
 
-// Blocking returns the queues of clients in blocking commands.
-func (r *Replica) Blocking() *Blocking { return r.blocking }
-
 // Write applies a group of commands exactly once; see backend.Data. A later local read on any
 // connection to this node sees the write.
 func (r *Replica) Write(ctx context.Context, db int, g *fsm.Group) ([]resp.Value, uint64, error) {
+	if replies := r.tryAsRead(ctx, db, g); replies != nil {
+		return replies, r.Applied(), nil
+	}
 	replies, index, err := r.proposer.write(ctx, db, g)
 	r.reader.acknowledge(index)
 	return replies, index, err

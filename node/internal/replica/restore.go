@@ -22,7 +22,7 @@ func (m *machine) Restore(r io.Reader) error {
 	if err := m.restore(r); err != nil {
 		return err
 	}
-	m.streams.Replaced() // after the unlock, since it looks at the state
+	m.blocked.WakeAll()
 	return nil
 }
 

@@ -43,7 +43,8 @@ type sequencer struct {
 	bytes int                    // of its encoding
 	build func() ([]byte, error) // encode, kept so that no entry allocates it
 
-	mu       task.HotMutex   // guards what follows; held while announcing, which waits for a long entry
+	mu       task.HotMutex   // guards what follows
+	syncing  []*proposal     // of the entry in flight, that may be answered early; nil for each that was
 	queue    []*proposal     // not in an entry yet
 	deferred map[uint64]bool // origins whose last batch found no room in its entry
 }
@@ -52,10 +53,10 @@ type sequencerConfig struct {
 	log      proposalLog
 	clock    stamper
 	inFlight *inFlight
-	room     func(bytes int) error          // whether the disk has space for an entry
-	cutting  func() bool                    // whether space is being reclaimed, which may make room; may be nil
-	proposed func(batches, bytes int)       // called for each entry that was applied
-	announce func(*fsm.Batch) (done func()) // waiting.Dispatcher.Proposing; may be nil
+	room     func(bytes int) error                 // whether the disk has space for an entry
+	cutting  func() bool                           // whether space is being reclaimed, which may make room; may be nil
+	proposed func(batches, bytes int)              // called for each entry that was applied
+	vouch    func(origin, term, index uint64) bool // see consensus.Group.Vouch
 }
 
 // A proposalLog is a consensus.Group.
@@ -90,11 +91,13 @@ func (f *inFlight) committed(seed uint64) {
 // lets keys expire or opens a term.
 type proposal struct {
 	batch *fsm.Batch
+	early bool // its origin can find the result in its own state
 	done  chan outcome
 }
 
 type outcome struct {
 	index  uint64
+	synced uint64 // the entry's term, if this is an early answer without a result
 	result fsm.Result
 	err    error // wraps consensus.ErrNotProposed or consensus.ErrUnknown
 }
@@ -112,24 +115,47 @@ func newSequencer(cfg sequencerConfig) *sequencer {
 // submit has a batch, which may be nil, applied and returns its result. If ctx ends first the
 // outcome is unknown, since the batch may still go into the log.
 func (s *sequencer) submit(ctx context.Context, b *fsm.Batch) (uint64, fsm.Result, error) {
+	o := s.await(ctx, b, false)
+	return o.index, o.result, o.err
+}
+
+// await is submit. If early is set, it may return as soon as this node has synced the entry.
+func (s *sequencer) await(ctx context.Context, b *fsm.Batch, early bool) outcome {
 	p := s.proposals.Get().(*proposal)
-	p.batch = b
-	s.mu.Lock() // first, or a pop could overtake the push that has woken it
-	if b != nil && s.announce != nil {
-		defer s.announce(b)()
-	}
+	p.batch, p.early = b, early
+	s.mu.Lock()
 	s.queue = append(s.queue, p)
 	s.mu.Unlock()
 	task.Signal(s.wake)
 	select {
-	case r := <-p.done:
+	case o := <-p.done:
 		p.batch = nil
 		s.proposals.Put(p)
-		return r.index, r.result, r.err
+		return o
 	case <-ctx.Done():
 	case <-s.closed:
 	}
-	return 0, fsm.Result{}, consensus.ErrUnknown
+	return outcome{err: consensus.ErrUnknown}
+}
+
+// synced hears of each entry that this node has synced as the leader, and answers the proposals that want no more.
+// A sync that outlasts its proposal can name the wrong entry, and an origin that misses its batch there asks again.
+func (s *sequencer) synced(term, index uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for i, p := range s.syncing {
+		if p != nil && p.early && s.vouch(p.batch.Origin.ID, term, index) {
+			s.syncing[i] = nil
+			p.done <- outcome{index: index, synced: term}
+		}
+	}
+}
+
+// setSyncing hands the proposals of an entry to synced, or with nil takes them back.
+func (s *sequencer) setSyncing(ps []*proposal) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.syncing = ps
 }
 
 // run proposes entries until ctx ends.
@@ -207,34 +233,44 @@ func (s *sequencer) encode() ([]byte, error) {
 func (s *sequencer) propose(ctx context.Context, ps []*proposal) {
 	e := &s.entry
 	defer func() { e.Batches = slices.Delete(e.Batches, 0, len(e.Batches)) }()
+	slices.SortStableFunc(ps, func(a, b *proposal) int { return a.rank() - b.rank() })
 	for _, p := range ps {
 		if p.batch != nil {
 			e.Batches = append(e.Batches, *p.batch)
 		}
 	}
+	s.setSyncing(ps)
 	index, response, err := s.log.Propose(s.build)
 	for left := roomPatience; err == errFull && left > 0 && s.cutting != nil && s.cutting() && task.Sleep(ctx, roomPoll) == nil; left -= roomPoll {
 		index, response, err = s.log.Propose(s.build)
 	}
+	s.setSyncing(nil)
 	s.inFlight.entry.Store(nil)
 	if err != errFull {
 		s.refused.Store(errors.Is(err, consensus.ErrNotProposed) && s.log.Leads())
 	}
-	if err != nil {
-		for _, p := range ps {
-			p.done <- outcome{err: err}
-		}
-		return
+	var results []fsm.Result // one for each batch, in order
+	if err == nil {
+		s.clock.Committed()
+		s.proposed(len(e.Batches), s.bytes)
+		results = response.([]fsm.Result)
 	}
-	s.clock.Committed()
-	s.proposed(len(e.Batches), s.bytes)
-	results := response.([]fsm.Result) // one for each batch, in order
-	for _, p := range ps {
-		o := outcome{index: index}
-		if p.batch != nil {
-			o.result, results = results[0], results[1:]
-			s.record(p.batch, o.result)
+	for i, p := range ps {
+		o := outcome{index: index, err: err}
+		if i < len(results) {
+			o.result = results[i]
+			s.record(&e.Batches[i], o.result)
 		}
-		p.done <- o
+		if p != nil {
+			p.done <- o
+		}
 	}
+}
+
+// rank puts the proposals without a batch last, so that the others have the places of their results.
+func (p *proposal) rank() int {
+	if p.batch == nil {
+		return 1
+	}
+	return 0
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime"
 	"strings"
 	"sync"
 	"testing"
@@ -120,30 +119,6 @@ func TestSequencerWithoutQuorum(t *testing.T) {
 	onBench(t, false, func(t *testing.T, b *bench) {
 		if _, _, err := b.submit(t.Context(), batchOf(1, 1, "SET", "k", "v")); !errors.Is(err, consensus.ErrNotProposed) {
 			t.Errorf("on a follower: %v", err)
-		}
-	})
-}
-
-// A client that hears of a push early cannot get its pop into the log before it.
-func TestPopFollowsThePushThatWokeIt(t *testing.T) {
-	onBench(t, true, func(t *testing.T, b *bench) {
-		close(b.gate)
-		popped := make(chan fsm.Result)
-		b.announce = func(batch *fsm.Batch) func() {
-			if batch.Origin.ID == 1 {
-				go func() {
-					_, result, _ := b.submit(t.Context(), batchOf(2, 1, "LPOP", "q"))
-					popped <- result
-				}()
-				for range 100 {
-					runtime.Gosched()
-				}
-			}
-			return func() {}
-		}
-		b.submit(t.Context(), batchOf(1, 1, "RPUSH", "q", "job"))
-		if got := (<-popped).Replies; len(got) != 1 || got[0].Str != "job" {
-			t.Errorf("the pop got %v", got)
 		}
 	})
 }

@@ -2,7 +2,6 @@ package replica
 
 import (
 	"context"
-	"strconv"
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
@@ -33,13 +32,12 @@ func newLostPops(r *Replica) *lostPops { return &lostPops{r: r} }
 
 // giveBack returns the pops of all processes that are lost by now.
 func (l *lostPops) giveBack(ctx context.Context) {
+	l.r.dismissEarlierLives(ctx)
 	for _, o := range l.observe() {
 		if !l.lost(o) {
 			continue
 		}
-		ctx, cancel := context.WithTimeout(ctx, time.Second)
-		reply, err := l.r.Do(ctx, "TX|LOST", strconv.FormatUint(o.ID, 10), strconv.FormatUint(uint64(o.Life), 10))
-		cancel()
+		reply, err := l.r.doFor(ctx, "TX|LOST", o)
 		if err == nil { // otherwise the next call finds them again
 			l.r.cfg.Events.Returned(reply)
 		}
@@ -58,7 +56,7 @@ func (l *lostPops) observe() (origins []fsm.Origin) {
 	before := l.quiet
 	l.quiet = map[fsm.Origin]quietSpell{}
 	for i, o := range origins {
-		_, member := l.member(o)
+		_, member := l.r.memberOf(o)
 		spell, known := before[o]
 		if !known || spell.batch != batches[i] || spell.member != member {
 			spell = quietSpell{batches[i], member, time.Now()}
@@ -78,13 +76,13 @@ func (l *lostPops) lost(o fsm.Origin) bool {
 	if !r.group.Leads() || time.Since(l.quiet[o].since) < lostAfter {
 		return false
 	}
-	id, member := l.member(o)
+	id, member := l.r.memberOf(o)
 	return !member || r.cfg.Consensus.Peers.Unreachable(id, lostAfter)
 }
 
-// member returns the ID of the member that an origin belongs to.
-func (l *lostPops) member(o fsm.Origin) (id string, found bool) {
-	for _, m := range l.r.group.Members() {
+// memberOf returns the ID of the member that an origin belongs to.
+func (r *Replica) memberOf(o fsm.Origin) (id string, found bool) {
+	for _, m := range r.group.Members() {
 		if m.Origin == o.ID {
 			return m.ID, true
 		}

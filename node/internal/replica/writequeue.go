@@ -7,7 +7,6 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/internal/backend"
 	"github.com/trivetdb/trivet/node/internal/task"
-	"github.com/trivetdb/trivet/node/internal/waiting"
 )
 
 // piggybackDelay is how long a group that Rides waits for a batch to share.
@@ -16,16 +15,15 @@ const piggybackDelay = 10 * time.Millisecond
 // A writeQueue holds the writes that are not in a batch yet. Sessions add to it concurrently, and
 // whoever has the proposer's turn takes batches from it.
 type writeQueue struct {
-	hold       time.Duration              // before a write may be refused
-	hopeless   func(since time.Time) bool // whether to refuse it then
-	dispatcher *waiting.Dispatcher
+	hold     time.Duration              // before a write may be refused
+	hopeless func(since time.Time) bool // whether to refuse it then
 
 	nonEmpty chan struct{} // there is a write
 	complete chan struct{} // linger need not wait any more
 
 	shortFirst bool // in the next batch; guarded by the proposer's turn
 
-	mu         task.HotMutex // guards what follows; held while waiting for the dispatcher, which waits for a long entry
+	mu         task.HotMutex // guards what follows
 	writes     []*write
 	piggybacks []*write // these do not begin a batch until they are due
 	due        bool
@@ -35,16 +33,13 @@ type writeQueue struct {
 	expected   expectation
 }
 
-func newWriteQueue(hold time.Duration, hopeless func(time.Time) bool, d *waiting.Dispatcher) *writeQueue {
-	return &writeQueue{hold: hold, hopeless: hopeless, dispatcher: d, nonEmpty: make(chan struct{}, 1), complete: make(chan struct{}, 1)}
+func newWriteQueue(hold time.Duration, hopeless func(time.Time) bool) *writeQueue {
+	return &writeQueue{hold: hold, hopeless: hopeless, nonEmpty: make(chan struct{}, 1), complete: make(chan struct{}, 1)}
 }
 
-// add queues a write. Its batch will wait for the pops of the clients that its pushes wake. If it has
-// nothing to wait for, add reports true, and the caller must send it or signal nonEmpty.
+// add queues a write. If its batch has nothing to wait for, add reports true, and the caller must send it or signal nonEmpty.
 func (q *writeQueue) add(w *write) (alone bool) {
-	var woken int
-	q.mu.Lock() // first, or a pop could overtake the push that has woken it
-	w.pushes, woken = q.dispatcher.Queued(w.db, w.group)
+	q.mu.Lock()
 	if q.closed {
 		q.mu.Unlock()
 		q.refuse(w)
@@ -60,7 +55,7 @@ func (q *writeQueue) add(w *write) (alone bool) {
 		return false
 	}
 	q.writes = append(q.writes, w)
-	q.expected.arrived(len(q.writes), woken)
+	q.expected.writers = max(0, q.expected.writers-1)
 	first, complete := len(q.writes) == 1, q.isComplete()
 	q.mu.Unlock()
 	if alone = first && complete && w.size < maxEntry; first && !alone {
@@ -85,7 +80,6 @@ func (q *writeQueue) flushPiggybacks() {
 func (q *writeQueue) nextBatch() ([]*write, *fsm.Frame) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.expected.length = 0
 	if len(q.piggybacks) > 0 && (q.due || len(q.writes) > 0) {
 		q.writes, q.piggybacks, q.due = append(q.piggybacks, q.writes...), nil, false
 	}
@@ -105,7 +99,6 @@ func (q *writeQueue) nextBatch() ([]*write, *fsm.Frame) {
 	body := fsm.NewFrame(size + len(batch)*fsm.MaxGroupHeader)
 	for _, w := range batch {
 		body.Add(w.group, w.db)
-		q.dispatcher.Unqueued(w.pushes)
 	}
 	q.writes = append(make([]*write, 0, len(q.writes)), q.writes[n:]...)
 	if q.bytes -= size; len(q.writes) > 0 {
@@ -132,14 +125,14 @@ func (q *writeQueue) applied(batch []*write, commands int) {
 }
 
 // requeue puts writes that an entry had no room for at the head of the queue, except that a pipeline which
-// has had its turn goes to the end. Their pushes are not announced to the dispatcher a second time.
+// has had its turn goes to the end.
 func (q *writeQueue) requeue(writes []*write) {
 	if len(writes) == 0 {
 		return
 	}
 	q.mu.Lock()
 	for _, w := range writes {
-		w.size, w.pushes = w.group.Size(), nil
+		w.size = w.group.Size()
 		q.bytes += w.size
 	}
 	q.startTimeout()
@@ -185,7 +178,6 @@ func (q *writeQueue) refuseOverdue() {
 
 // refuse ends a write whose remaining commands were never sent.
 func (q *writeQueue) refuse(w *write) {
-	q.dispatcher.Unqueued(w.pushes)
 	abort([]*write{w}, backend.ErrNoLeader)
 }
 

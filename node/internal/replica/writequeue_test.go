@@ -169,7 +169,7 @@ func bytesOf(words []string) (args [][]byte) {
 
 // A pipeline of commands that each end their entry does not keep the node's other clients waiting until it is done.
 func TestCutPipelineTakesItsTurn(t *testing.T) {
-	q := newWriteQueue(time.Hour, nil, nil)
+	q := newWriteQueue(time.Hour, nil)
 	cut, left, queued := &write{group: &fsm.Group{}, got: make([]resp.Value, 1)}, &write{group: &fsm.Group{}}, &write{}
 	q.writes = []*write{queued}
 	q.requeue([]*write{cut, left})
@@ -186,7 +186,7 @@ func TestShortWritesPassLongOnes(t *testing.T) {
 			long.group.Add(fsm.Lookup("INCR"), bytesOf([]string{"INCR", "n"}), nil)
 		}
 		for filler, want := range map[*write]*write{long: short, short: long} {
-			q := newWriteQueue(time.Hour, nil, s.dispatcher)
+			q := newWriteQueue(time.Hour, nil)
 			q.applied([]*write{filler, long, short}, filler.group.Len())
 			q.writes = []*write{long, short}
 			if batch, _ := q.nextBatch(); batch[0] != want {

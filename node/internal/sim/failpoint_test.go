@@ -20,6 +20,7 @@ func TestFailpoints(t *testing.T) {
 		"heartbeat-fast-path":   "has stored term|is in term \\d+ after|logs do not match|two leaders",
 		"stale-reads":           "not linearizable",
 		"own-writes":            "does not read its own write",
+		"early-commit-unread":   "not linearizable",
 		"numbers":               "does not count exactly once",
 		"forget=SET":            "not linearizable",
 		"forget=LPUSH":          "a job is lost",

@@ -29,9 +29,10 @@ type checkedLog struct {
 	began   atomic.Int64          // when the current write began, Unix nanoseconds; 0 for none
 	fault   atomic.Pointer[error] // of the last change; see Dir.Fault
 
-	wal      *walLog                     // nil where the log is in bolt
-	leads    atomic.Pointer[func() bool] // nil for never; see Dir.DeferSyncs
-	unsynced atomic.Pointer[unsynced]    // the last write that was not synced at once; nil for none
+	wal      *walLog                                  // nil where the log is in bolt
+	leads    atomic.Pointer[func() bool]              // nil for never; see Dir.DeferSyncs
+	synced   atomic.Pointer[func(term, index uint64)] // may be nil; see Dir.OnDeferredSync
+	unsynced atomic.Pointer[unsynced]                 // the last write that was not synced at once; nil for none
 	syncer   syncer
 
 	observer host.Observer // may be nil

@@ -20,6 +20,7 @@ import (
 // the last write.
 type unsynced struct {
 	first, last uint64
+	term        uint64 // of the last
 	log         *checkedLog
 	due         *deferredSync
 	once        syncOnce
@@ -36,7 +37,8 @@ func (l *checkedLog) storeUnsynced(sealed []*raft.Log) error {
 	if err != nil {
 		return err
 	}
-	u := &unsynced{first: sealed[0].Index, last: sealed[len(sealed)-1].Index, log: l, due: due, start: start}
+	last := sealed[len(sealed)-1]
+	u := &unsynced{first: sealed[0].Index, last: last.Index, term: last.Term, log: l, due: due, start: start}
 	l.unsynced.Store(u)
 	l.syncer.begin(u)
 	return nil
@@ -53,6 +55,9 @@ func (u *unsynced) sync() error {
 		}
 		u.log.stored(u.last, u.start)
 		u.synced.Store(true)
+		if tell := u.log.synced.Load(); tell != nil {
+			(*tell)(u.term, u.last)
+		}
 		return nil
 	})
 }
@@ -101,6 +106,9 @@ func (l *raftLog) GetLog(index uint64, e *raft.Log) error {
 // nor tell followers of a higher commit index than Committable returns. It has no effect on
 // a log in bolt.
 func (d *Dir) DeferSyncs(leads func() bool) { d.log.leads.Store(&leads) }
+
+// OnDeferredSync has f called with the last entry of each deferred sync that has succeeded. F must not wait.
+func (d *Dir) OnDeferredSync(f func(term, index uint64)) { d.log.synced.Store(&f) }
 
 // Durable waits until the entry at index is durable. After an error nothing that follows in
 // the log will be.

@@ -3,6 +3,7 @@ package load
 import (
 	"bufio"
 	"context"
+	"crypto/tls"
 	"fmt"
 	"io"
 	"net"
@@ -33,6 +34,9 @@ func Dial(ctx context.Context, addr string) (*Conn, error) {
 	context.AfterFunc(ctx, func() { c.Close() })
 	return newConn(c), nil
 }
+
+// WithTLS returns a connection that speaks TLS over a new one.
+func (c *Conn) WithTLS(config *tls.Config) *Conn { return newConn(tls.Client(c.Conn, config)) }
 
 func newConn(c net.Conn) *Conn {
 	return &Conn{Conn: c, r: bufio.NewReaderSize(c, 16<<10), w: bufio.NewWriterSize(c, 16<<10)}

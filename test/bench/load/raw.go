@@ -2,6 +2,7 @@ package load
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"fmt"
 	"strconv"
@@ -62,4 +63,26 @@ func (c *Conn) Bulk() ([]byte, error) {
 	}
 	_, err = c.r.Discard(n + 2)
 	return b[:n], err
+}
+
+// Skip reads a reply, and returns only an error that it is or contains.
+func (c *Conn) Skip() error {
+	line, err := c.r.ReadSlice('\n')
+	switch {
+	case err != nil:
+		return err
+	case line[0] == '-':
+		return Error(bytes.TrimSpace(line[1:]))
+	case line[0] != '$' && line[0] != '*':
+		return nil
+	}
+	n, err := strconv.Atoi(string(bytes.TrimSpace(line[1:])))
+	if err == nil && line[0] == '$' && n >= 0 {
+		_, err = c.r.Discard(n + 2)
+		return err
+	}
+	for ; err == nil && n > 0; n-- {
+		err = c.Skip()
+	}
+	return err
 }

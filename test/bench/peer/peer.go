@@ -4,9 +4,11 @@ package peer
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/trivetdb/trivet/test/bench/load"
@@ -19,6 +21,7 @@ type Machine struct {
 	NATS   string // likewise
 	Memory int64  // limit in bytes for each process; 0 for none
 	Single bool   // trivet has one node instead of three
+	TLS    bool   // a single trivet or Redis has its clients use TLS
 }
 
 // A Kind is a server, and how it is run.
@@ -46,10 +49,13 @@ type Server struct {
 	Processes []*Process
 	Addrs     []string // that clients speak the Redis protocol to, of each process, if at all
 	Profiles  []string // addresses of trivet's profiles, of each process
+	HTTP      []string // addresses of trivet's HTTP port, of each process
 	Lead      int      // index of the process that clients were given at the start
 	dir       string
 	memory    int64
 	closers   []func()
+	tlsFlags  []string
+	trust     *tls.Config // nil without TLS
 }
 
 // Start runs a server of this kind and waits until it serves. The flags are more
@@ -62,6 +68,11 @@ func (k Kind) Start(ctx context.Context, m Machine) (*Server, error) {
 	s := &Server{Kind: k, dir: dir, memory: m.Memory}
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Minute) // RabbitMQ's nodes boot one after the other
 	defer cancel()
+	if m.TLS {
+		if s.tlsFlags, err = s.issue(ctx); err != nil {
+			return nil, err
+		}
+	}
 	if err := k.run(ctx, m, s); err != nil {
 		for _, p := range s.Processes {
 			err = fmt.Errorf("%w\n--- log of %s:\n%s", err, p.Name, p.LogTail())
@@ -92,7 +103,7 @@ func (s *Server) add(name, program string, args func(p *Process) []string) (*Pro
 	if err != nil {
 		return nil, err
 	}
-	p.args = append(p.args, args(p)...)
+	p.args = slices.Concat(p.args, args(p), s.tlsFlags)
 	if s.memory > 0 {
 		if p.Cgroup, err = NewCgroup(s.memory); err != nil {
 			return nil, err

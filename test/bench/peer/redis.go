@@ -39,6 +39,9 @@ func redis(replicas int) func(ctx context.Context, m Machine, s *Server) error {
 			if _, err := s.add(fmt.Sprintf("r%d", i+1), RedisServer, func(p *Process) []string {
 				args := []string{"--port", own, "--bind", first, "--dir", p.Dir, "--save", "", "--appendonly", "yes", "--appendfsync", "always",
 					"--repl-diskless-sync-delay", "0"}
+				if m.TLS {
+					args = append(args, "--port", "0", "--tls-port", own)
+				}
 				if i > 0 {
 					args = append(args, "--replicaof", first, port)
 				}
@@ -48,14 +51,14 @@ func redis(replicas int) func(ctx context.Context, m Machine, s *Server) error {
 			}
 		}
 		s.Target = load.Redis{Addr: free[0]}
-		return s.until(ctx, func(ctx context.Context) error { return redisReady(ctx, free[0], replicas) })
+		return s.until(ctx, func(ctx context.Context) error { return s.redisReady(ctx, replicas) })
 	}
 }
 
 // redisReady returns nil once the server has loaded its data, and its replicas
 // are in step.
-func redisReady(ctx context.Context, addr string, replicas int) error {
-	c, err := load.Dial(ctx, addr)
+func (s *Server) redisReady(ctx context.Context, replicas int) error {
+	c, err := s.Dial(ctx, 0)
 	if err != nil {
 		return err
 	}

@@ -75,6 +75,7 @@ func trivetApart(delay time.Duration, flags ...string) func(ctx context.Context,
 				s.closers = append(s.closers, stop)
 			}
 			s.Addrs, s.Profiles = append(s.Addrs, a[0]), append(s.Profiles, a[5])
+			s.HTTP = append(s.HTTP, a[4])
 			if _, err := s.add(fmt.Sprintf("n%d", i+1), m.Trivet, func(p *Process) []string {
 				return append([]string{"serve", "--name", p.Name, "--data", p.Dir, "--redis", a[0], "--classic", a[1], "--peer", a[2],
 					"--gossip", a[3], "--http", a[4], "--pprof", a[5], "--join", free[3], "--bootstrap-expect", fmt.Sprint(nodes),
@@ -114,7 +115,7 @@ type Status struct {
 func (s *Server) Status(ctx context.Context, i int) (status Status, err error) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	c, err := load.Dial(ctx, s.Addrs[i])
+	c, err := s.Dial(ctx, i)
 	if err != nil {
 		return status, err
 	}

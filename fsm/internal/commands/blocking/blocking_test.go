@@ -10,7 +10,6 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
-	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
@@ -106,7 +105,7 @@ func show(v resp.Value) string {
 	return v.Str
 }
 
-func TestElements(t *testing.T) {
+func TestOffers(t *testing.T) {
 	s := fsm.NewStateAt(fsm.NewestLevel)
 	fsmtest.Applied(t, s, 1000, "RPUSH q a b", "ZADD z 1 m", "SET s v", "RPUSH due a", "PEXPIRE due 500")
 	for _, test := range []struct {
@@ -115,14 +114,18 @@ func TestElements(t *testing.T) {
 		kind fsm.WaitKind
 		n    int
 	}{
-		{"q", 0, fsm.WaitList, 2}, {"z", 0, fsm.WaitZSet, 1}, {"none", 0, fsm.WaitNone, 0}, {"s", 0, exec.WaitOther, 0},
-		{"due", 1499, fsm.WaitList, 1}, {"due", 1500, fsm.WaitNone, 0},
+		{"q", 0, fsm.WaitList, 2}, {"q", 0, fsm.WaitZSet, 0}, {"z", 0, fsm.WaitZSet, 1}, {"none", 0, fsm.WaitList, 0}, {"s", 0, fsm.WaitList, 0},
+		{"due", 1499, fsm.WaitList, 1}, {"due", 1500, fsm.WaitList, 0},
 	} {
-		if kind, n := s.Elements(2, test.key, test.now); kind != test.kind || n != test.n {
-			t.Errorf("%s at %d: %d of kind %d", test.key, test.now, n, kind)
+		n, w := 0, &fsm.Wait{Kind: test.kind}
+		for offer := s.Offer(2, test.key, test.now); offer.Has(w); offer.Claim(w) {
+			n++
+		}
+		if n != test.n {
+			t.Errorf("%+v: there is something for %d", test, n)
 		}
 	}
-	if kind, _ := s.Elements(0, "q", 0); kind != fsm.WaitNone {
+	if offer := s.Offer(0, "q", 0); offer.HasElements() {
 		t.Error("found in another database")
 	}
 }

@@ -1,5 +1,5 @@
 // Package blocking builds the handlers of commands that wait for an element.
 //
-// The state does not wait. A blocking command is one attempt, which replies null if there is nothing, and the
-// node decides when to try again.
+// A blocking command is one attempt, which replies null if there is nothing. Package fsm keeps the commands that
+// wait, and has them try again.
 package blocking

@@ -43,6 +43,7 @@ func moveElement(tx *exec.Tx, from, to []byte, fromFront, toFront bool) resp.Val
 	tx.Charge(2 * cost.Push)
 	d, _ := exec.Change[*value.List](tx, from, keyspace.List)
 	s := d.Pop(fromFront)
+	tx.TrackMove(from, fromFront, s, to, toFront)
 	if string(from) != string(to) {
 		d, _ = exec.Change[*value.List](tx, to, keyspace.List)
 	}

@@ -86,7 +86,7 @@ func TestArrived(t *testing.T) {
 		{"due", "0", 50, true}, {"due", "0", 51, false},
 	} {
 		w, _ := fsm.Lookup("XREAD").Handler.Wait(lineArgs("XREAD BLOCK 0 STREAMS " + test.key + " " + test.id))
-		if got := s.Arrived(2, &w, 0, test.now); got != test.want {
+		if got := s.Arrived(2, test.key, &w, test.now); got != test.want {
 			t.Errorf("%+v: %v", test, got)
 		}
 	}
@@ -95,17 +95,16 @@ func TestArrived(t *testing.T) {
 func TestUnread(t *testing.T) {
 	s := fsm.NewStateAt(fsm.NewestLevel)
 	fsmtest.Applied(t, s, 1, "XADD s 1 f v", "XADD s 2 f v", "XADD s 3 f v", "XGROUP|CREATE s s g 1", "XGROUP|CREATE s s h $", "RPUSH l a")
-	for what, want := range map[string]string{
-		"s g": "2 true", "s h": "0 true", "s none": "0 false", "l g": "0 false", "none g": "0 false",
-	} {
+	const everybody = 9 // gets the error
+	for what, want := range map[string]int{"s g": 2, "s h": 0, "s none": everybody, "l g": everybody, "none g": everybody} {
 		key, group, _ := strings.Cut(what, " ")
-		n, ok := s.Unread(2, key, group, 0, 9)
-		if got := fmt.Sprint(n, ok); got != want {
-			t.Errorf("%s: %s, want %s", what, got, want)
+		n, w := 0, &fsm.Wait{Kind: fsm.WaitGroup, Group: group, Count: 1}
+		for offer := s.Offer(2, key, 0); n < everybody && offer.Has(w); offer.Claim(w) {
+			n++
 		}
-	}
-	if n, _ := s.Unread(2, "s", "g", 0, 1); n != 1 {
-		t.Errorf("%d past the limit of 1", n)
+		if n != want {
+			t.Errorf("%s: there is something for %d, want %d", what, n, want)
+		}
 	}
 }
 

@@ -69,7 +69,7 @@ func Arrived(db *keyspace.DB, w *exec.Wait, i int, now int64) bool {
 	return ok && st.Size() > 0 && w.After[i].Less(st.Edge(true).ID)
 }
 
-// Unread is fsm.State.Unread for one database.
+// Unread counts the entries that were not delivered to a consumer group yet, up to limit. Ok says that there is such a group.
 func Unread(db *keyspace.DB, key, group string, now int64, limit int) (n int, ok bool) {
 	st, ok := liveStream(db, []byte(key), now)
 	if !ok {

@@ -13,5 +13,9 @@ var Commands = exec.Family{
 	"TX|DELIVEREDRUNS": {Run: txDeliveredRuns},
 	"TX|UNDELIVERED":   {Run: txUndelivered},
 	"TX|LOST":          {Run: txLost},
+	"TX|ATOMIC":        {Run: misplaced},
+	"TX|WAIT":          {Run: misplaced},
+	"TX|UNWAIT":        {Run: txUnwait},
+	"TX|DISMISS":       {Run: txDismiss},
 	"TX|WOKEN":         {Run: txWoken},
 }

@@ -3,7 +3,6 @@ package transaction
 import (
 	"math"
 	"slices"
-	"strconv"
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
@@ -149,22 +148,25 @@ func txDeliveredRuns(tx *exec.Tx, args [][]byte) resp.Value {
 	})))
 }
 
-// txUndelivered returns the elements of pops whose clients never got the reply. Its reply
-// is that of requeue.
+// txUndelivered returns the elements of pops whose clients never got the reply, and ends their waits.
+// Its reply is that of requeue.
 func txUndelivered(tx *exec.Tx, args [][]byte) resp.Value {
+	for _, number := range args[1:] {
+		endWait(tx, number)
+	}
 	return requeue(tx, takePops(tx, numberedPops(tx, args[1:])))
 }
 
 // txLost returns the elements of all pops that an origin made up to a life. If it lives after
 // all, and asks for the replies, it must not deliver them. Args are its ID and life.
 func txLost(tx *exec.Tx, args [][]byte) resp.Value {
-	id, err := strconv.ParseUint(string(args[1]), 10, 64)
-	life, err2 := strconv.ParseUint(string(args[2]), 10, 32)
-	if err != nil || err2 != nil {
+	o, ok := parseOrigin(args[1:])
+	if !ok {
 		return errs.Syntax
 	}
-	lost := takePops(tx, func(p *exec.Delivery) bool { return p.Origin.ID == id && p.Origin.Life <= uint32(life) })
-	recallReplies(tx.Store(), id, lost)
+	dismiss(tx.Store(), o)
+	lost := takePops(tx, func(p *exec.Delivery) bool { return p.Origin.ID == o.ID && p.Origin.Life <= o.Life })
+	recallReplies(tx.Store(), o.ID, lost)
 	return requeue(tx, lost)
 }
 
@@ -205,6 +207,9 @@ func requeue(tx *exec.Tx, back []exec.Delivery) resp.Value {
 		if recreates && p.ExpireAt <= tx.Now {
 			continue // they would have expired with their key
 		}
+		if p.To != nil && (!holdsList(tx, key) || !takeBack(tx, p)) {
+			continue // it stays where it is, or somebody has taken it from there
+		}
 		if fail := putBack(tx, p); fail.IsError() {
 			refused += n
 			continue
@@ -215,6 +220,12 @@ func requeue(tx *exec.Tx, back []exec.Delivery) resp.Value {
 		}
 	}
 	return resp.List(resp.Int(int64(returned)), resp.Int(int64(refused)))
+}
+
+// holdsList reports whether an element can be pushed to a key.
+func holdsList(tx *exec.Tx, key []byte) bool {
+	_, _, fail := exec.View[*value.List](tx, key, keyspace.List)
+	return !fail.IsError()
 }
 
 // putBack returns the elements of one pop. A member that was added again keeps its new score.

@@ -76,6 +76,9 @@ func (s *Scripts) Body(sha string) (string, bool) {
 	return known.Body, ok
 }
 
+// Compiled reports whether a script is cached, and this node has its program.
+func (s *Scripts) Compiled(sha string) bool { return s.BySHA[sha].program != nil }
+
 // FormAt returns how scripts are compiled at a level. Bounded is limits.Budget.Bounded.
 func FormAt(at uint64, bounded bool) lua.Form {
 	switch {

@@ -79,6 +79,7 @@ func (a *attempt) downgrade(g *fsm.Group, level uint64) {
 // AdmitPop sets the flags of a blocking pop. It needs no ticket, since its client simply waits on if it is refused.
 func (c *Client) AdmitPop(g *fsm.Group) {
 	g.Worker = fsm.FeatureShortages.On(c.c.Backend.Level())
+	g.Reserve, g.Starts, g.Holds = false, false, false
 }
 
 func (c *Client) decide(t *Ticket, r Request) (Verdict, error) {

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -108,11 +109,18 @@ func (p *Pause) Hold(b *Wait, writes bool) bool {
 // when the pause began, and jobs that return, still wake clients.
 func (p *Pause) Admits(b *Wait) bool {
 	b.Writing.Store(true) // first, so that a pause that begins now sees it
-	if p.On.Load() {
-		_, rest := p.Left()
-		b.Writing.Store(rest == 0)
+	admits := !p.Lasts()
+	b.Writing.Store(admits)
+	return admits
+}
+
+// Lasts reports whether there is a pause.
+func (p *Pause) Lasts() bool {
+	if !p.On.Load() {
+		return false
 	}
-	return b.Writing.Load()
+	_, rest := p.Left()
+	return rest > 0
 }
 
 // missed reports whether a blocked client was admitted just before the pause. It does not show as
@@ -166,11 +174,34 @@ func clientPause(c *Conn, args [][]byte) resp.Value {
 		return fail
 	}
 	c.all.Pause.begin(time.Now().Add(min(time.Duration(timeout), time.Duration(Forever.Milliseconds()))*time.Millisecond), all)
+	c.all.recallWaiters()
 	go c.all.Pause.watch(c.all.Ctx, func() bool {
 		others, silent := c.all.otherCounts()
 		return silent == 0 && len(others) > 0 && unpausedIn(others) == len(others)
 	})
 	return resp.OK
+}
+
+// recallWaiters has the blocked clients end their waits in the state, where a push would serve them in spite of the pause.
+// It waits a moment for that. Those that take longer do not show as blocked; see Pause.missed.
+func (r *Registry) recallWaiters() {
+	const patience, poll = 200 * time.Millisecond, time.Millisecond
+	var recalled []*Conn
+	for _, c := range r.List() {
+		if b := c.Blocked.Load(); b != nil && b.Row != nil {
+			b.Notify(Turn)
+			recalled = append(recalled, c)
+		}
+	}
+	left := func(c *Conn) bool {
+		b := c.Blocked.Load()
+		return b == nil || !b.Writing.Load()
+	}
+	for began := time.Now(); time.Since(began) < patience; time.Sleep(poll) {
+		if recalled = slices.DeleteFunc(recalled, left); len(recalled) == 0 {
+			return
+		}
+	}
 }
 
 func clientUnpause(c *Conn, _ [][]byte) resp.Value {

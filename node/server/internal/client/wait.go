@@ -37,7 +37,7 @@ type Wait struct {
 	Firm  bool          // CLIENT UNBLOCK has no effect
 	Wake  chan struct{} // with room for one signal
 
-	Writing atomic.Bool // the command is on its way through the log, or has been served
+	Writing atomic.Bool // the command is on its way through the log, waits in the state, or has been served
 
 	mu      sync.Mutex // guards what follows
 	reading bool       // the session reads from the connection, up to a deadline
@@ -48,11 +48,10 @@ type Wait struct {
 type Event uint8
 
 const (
-	Nothing Event = iota
-	Turn          // the client should try
-	FirstTurn
-	TimedOut    // by itself or by CLIENT UNBLOCK
-	Interrupted // by CLIENT UNBLOCK ERROR
+	Nothing     Event = iota
+	Turn              // the client should try
+	TimedOut          // by itself or by CLIENT UNBLOCK
+	Interrupted       // by CLIENT UNBLOCK ERROR
 )
 
 // Block marks the session as blocked until the function that it returns is called.
@@ -140,15 +139,6 @@ func (b *Wait) Notify(e Event) {
 	case b.Wake <- struct{}{}:
 	default:
 	}
-}
-
-// Take returns the event that is there, without waiting.
-func (b *Wait) Take() Event {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	next := b.next
-	b.next = Nothing
-	return next
 }
 
 // clientUnblock runs on all nodes, as the client may be connected to any; see Everywhere.

@@ -18,7 +18,6 @@ type Row struct {
 	ACL          []string     // the categories that permissions go by
 	Special      bool         // a write that does not go into the log as it came: a script, or a change of users
 	ChangesUsers bool         // ACL SETUSER or DELUSER
-	Brings       bool         // a write that adds elements to its key, where others may wait
 	TakesJob     bool         // see spec.Row.Takes
 	Returns      bool         // see returnsData
 	MembersOnly  bool         // see ofMembers

@@ -62,7 +62,6 @@ func (t *Table) derive() {
 			r.ACL = p.categories()
 		}
 		r.TakesJob = r.Takes()
-		r.Brings = r.Flags&spec.DenyOOM != 0 && r.Keys.First > 0 && r.Keys.Last == r.Keys.First && slices.Contains([]spec.Group{spec.List, spec.SortedSet, spec.Queue}, r.Group)
 		r.ChangesUsers = r.Name == "ACL|SETUSER" || r.Name == "ACL|DELUSER"
 		r.Special = r.Command.RunsScript() || r.ChangesUsers
 		r.MembersOnly, r.Returns = r.ofMembers(), r.returnsData()
