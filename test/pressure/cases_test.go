@@ -61,6 +61,8 @@ var cases = []struct {
 	{"crowd-of-producers", trial{load: crowd(true)}},
 	{"crowd-of-idle-workers", trial{load: crowd(false)}},
 	{"crowd-of-slow-readers", trial{load: slowReaders}},
+	{"crowd-of-slow-writers", trial{load: slowWriters}},
+	{"workers-on-many-queues", trial{load: workersOnManyQueues}},
 	{"slow-subscribers", trial{load: slowSubscribers}},
 	{"busy-subscriber", trial{load: busySubscriber}},
 }
@@ -530,6 +532,57 @@ func slowReaders(l *lab, c *client) {
 	}
 	stop()
 	c.expect(keys+1, "DBSIZE")
+}
+
+// slowWriters send writes with large replies on a full node, and are slow to take those.
+func slowWriters(l *lab, c *client) {
+	c.must("CLIENT", "NO-EVICT", "ON")
+	c.must("SET", "report", text(1e6))
+	keys := c.fillUp(1000, `redis.call('SET', pad .. i, 1)`)
+	fetch := words("EVAL", `redis.call('PUBLISH', 'fetched', 1) return redis.call('GET', 'report') .. 1`, 0)
+	stop := l.background(func(ctx context.Context) {
+		var all sync.WaitGroup
+		for range scaled(1200) {
+			all.Go(func() { l.readSlowly(ctx, 64_000, each(0, 8, func(int) []string { return fetch })...) })
+		}
+		all.Wait()
+	})
+	l.sleep(20 * time.Second)
+	stop()
+	c.expect(keys+1, "DBSIZE")
+}
+
+// workersOnManyQueues each wait for 500 queues, on a node that is nearly full. Each must get a job.
+func workersOnManyQueues(l *lab, c *client) {
+	const queues = 500
+	workers := scaled(1200)
+	for i := 0; c.status().Pinned < int64(scaled(228*mib)); i += 2000 {
+		c.mustAll(loop(i, i+2000, 1000, `redis.call('SET', pad .. i, 1)`))
+	}
+	pop := words("BRPOP")
+	for i := range queues {
+		pop = append(pop, fmt.Sprint("queue:tenant-", i))
+	}
+	var waiting []*client
+	for range workers {
+		w := l.connect()
+		if err := w.Send(append(pop, "0")); err != nil {
+			l.fatal("disconnected", "%v", err)
+		}
+		waiting = append(waiting, w)
+	}
+	l.until("not blocked", time.Minute, func() error {
+		if n := infoNumber(c.must("INFO", "clients").Str, "\nblocked_clients"); n != workers {
+			return fmt.Errorf("%d of %d workers wait", n, workers)
+		}
+		return nil
+	})
+	c.mustAll(each(0, workers, func(i int) []string { return words("LPUSH", pop[1+i%queues], i) })...)
+	for _, w := range waiting {
+		if v := w.receive(); len(v.Elems) != 2 {
+			l.find("lost jobs", "a worker got %v", v)
+		}
+	}
 }
 
 func infoNumber(info, name string) int {
