@@ -310,3 +310,20 @@ func TestQueueDiscoveryMetrics(t *testing.T) {
 		}
 	}
 }
+
+// TestPreferSameZone uses the name that the version of Kubernetes knows.
+func TestPreferSameZone(t *testing.T) {
+	const values = "service: {preferSameZone: true}"
+	for version, want := range map[string]string{"v1.31.0": "PreferClose", "v1.34.2-gke.1": "PreferClose", "v1.35.0": "PreferSameZone"} {
+		files, err := render(t, version, values)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := at(t, objects(t, files)["Service/trivet"], "spec", "trafficDistribution"); got != want {
+			t.Errorf("%s: got %v, want %s", version, got, want)
+		}
+	}
+	if _, err := render(t, "v1.30.0", values); err == nil || !strings.Contains(err.Error(), "needs Kubernetes 1.31") {
+		t.Errorf("on a version without the field: %v", err)
+	}
+}

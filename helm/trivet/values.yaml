@@ -174,6 +174,8 @@ service:
   loadBalancerSourceRanges: []
   # -- Fixed node ports, such as `{redis: 30379, classic: 30337}`
   nodePorts: {}
+  # -- Send clients to a pod in their own zone, on Kubernetes 1.31 or newer. If that pod's machine dies, they cannot connect until Kubernetes notices
+  preferSameZone: false
 
 leaderService:
   # -- Create the FULLNAME-leader Service. This needs a Role that lets the leader label the pods

@@ -25,6 +25,13 @@ metadata:
   {{- include "trivet.metadata" (dict "root" . "component" "clients" "annotations" .Values.service.annotations) | nindent 2 }}
 spec:
   {{- include "trivet.clientService" (dict "root" . "service" .Values.service "selector" $selector) | nindent 2 }}
+  {{- if .Values.service.preferSameZone }}
+  {{- $version := .Capabilities.KubeVersion.Version }}
+  {{- if semverCompare "<1.31.0-0" $version }}
+  {{- fail "service.preferSameZone needs Kubernetes 1.31 or newer" }}
+  {{- end }}
+  trafficDistribution: {{ semverCompare ">=1.35.0-0" $version | ternary "PreferSameZone" "PreferClose" }}
+  {{- end }}
 ---
 # For people and scalers, not for clients: any ready pod.
 apiVersion: v1
