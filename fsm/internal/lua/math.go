@@ -87,7 +87,7 @@ func of2(f func(a, b float64) float64) function {
 func mathMod(c call) int {
 	a, b := c.Num(1), c.Num(2)
 	c.payMod(a, b)
-	return c.PushNumber(math.Mod(a, b))
+	return c.PushNumber(remainder(a, b))
 }
 
 // payMod pays for math.Mod, which loops over the difference of the exponents.
@@ -100,9 +100,19 @@ func (c call) payMod(a, b float64) {
 	c.Pay(max(high-low, 0))
 }
 
+// remainder is math.Mod, and much quicker for integers.
+func remainder(a, b float64) float64 {
+	if math.Abs(a) < 1<<53 && math.Abs(b) < 1<<53 {
+		if i, j := int64(a), int64(b); float64(i) == a && float64(j) == b && j != 0 {
+			return math.Copysign(float64(i%j), a)
+		}
+	}
+	return math.Mod(a, b)
+}
+
 // modulo is Lua's operator %.
 func modulo(a, b float64) float64 {
-	m := math.Mod(a, b)
+	m := remainder(a, b)
 	if m != 0 && (m < 0) != (b < 0) {
 		m += b
 	}

@@ -25,7 +25,7 @@ func tableSort(c call) int {
 }
 
 func (s sorter) get(i int) lua.LValue    { return native.At(s.t, i) }
-func (s sorter) set(i int, v lua.LValue) { s.t.RawSet(lua.LNumber(i), v) }
+func (s sorter) set(i int, v lua.LValue) { s.t.RawSetInt(i, v) }
 
 // before compares two elements. The order of a script may contradict itself, which
 // partition notices.

@@ -170,6 +170,7 @@ type sortItem struct {
 	score  float64 // without ALPHA
 	weight string  // with ALPHA
 	absent bool    // no weight: sorts first
+	place  int     // before sorting
 }
 
 // sortMoves is how much more a stable sort costs.
@@ -181,7 +182,7 @@ func sortElements(tx *exec.Tx, elems []string, opt *sortOptions) ([]string, resp
 	items := make([]sortItem, len(elems))
 	numbers, compared := true, 0
 	for i, elem := range elems {
-		it := sortItem{elem: elem, weight: elem}
+		it := sortItem{elem: elem, weight: elem, place: i}
 		if opt.by != nil {
 			var ok bool
 			it.weight, ok = substitute(tx, opt.by, elem)
@@ -205,20 +206,31 @@ func sortElements(tx *exec.Tx, elems []string, opt *sortOptions) ([]string, resp
 	if opt.alpha {
 		order = alphabetically
 	}
-	slices.SortStableFunc(items, func(a, b sortItem) int {
-		if opt.desc {
-			return order(&b, &a)
-		}
-		return order(&a, &b)
-	})
+	sign := 1
+	if opt.desc {
+		sign = -1
+	}
+	sorted := make([]*sortItem, len(items))
 	for i := range items {
-		elems[i] = items[i].elem
+		sorted[i] = &items[i]
+	}
+	slices.SortFunc(sorted, func(a, b *sortItem) int {
+		if c := order(a, b); c != 0 {
+			return sign * c
+		}
+		return a.place - b.place
+	})
+	for i, it := range sorted {
+		elems[i] = it.elem
 	}
 	return elems, resp.Nil
 }
 
 func numerically(a, b *sortItem) int {
-	return cmp.Or(cmp.Compare(a.score, b.score), strings.Compare(a.elem, b.elem))
+	if a.score == b.score {
+		return strings.Compare(a.elem, b.elem)
+	}
+	return cmp.Compare(a.score, b.score)
 }
 
 func alphabetically(a, b *sortItem) int {

@@ -209,12 +209,17 @@ func (b *bitReader) next() (block []byte, place int64) {
 func (r bitRange) count(t value.Text) (n int64) {
 	b := bitReader{t: t, r: r}
 	for block, _ := b.next(); len(block) > 0; block, _ = b.next() {
+		for ; len(block) >= 32; block = block[32:] {
+			n += ones(block) + ones(block[8:]) + ones(block[16:]) + ones(block[24:])
+		}
 		for ; len(block) >= 8; block = block[8:] {
-			n += int64(bits.OnesCount64(binary.LittleEndian.Uint64(block)))
+			n += ones(block)
 		}
 	}
 	return n
 }
+
+func ones(word []byte) int64 { return int64(bits.OnesCount64(binary.LittleEndian.Uint64(word))) }
 
 // find returns the offset of the first such bit in the range, or -1. To find a 0 it
 // inverts the words; fill keeps bits outside the range from matching.

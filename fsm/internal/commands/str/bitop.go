@@ -128,22 +128,26 @@ func (do bitOperation) firstApart() bool { return do >= bitDiff && do <= bitAndO
 
 // join joins b to sum. Both have the same length, a multiple of eight.
 func (do bitOperation) join(sum, b []byte) {
-	for ; len(sum) >= 8 && len(b) >= 8; sum, b = sum[8:], b[8:] {
-		x, y := binary.LittleEndian.Uint64(sum), binary.LittleEndian.Uint64(b)
-		switch do {
-		case bitAnd, bitAndOr:
-			x &= y
-		case bitOr:
-			x |= y
-		case bitXor:
-			x ^= y
-		case bitNot:
-			x = ^x
-		case bitDiff:
-			x = y &^ x
-		case bitDiff1, bitOne:
-			x &^= y
-		}
-		binary.LittleEndian.PutUint64(sum, x)
+	switch do {
+	case bitAnd, bitAndOr:
+		joinWords(sum, b, func(x, y uint64) uint64 { return x & y })
+	case bitOr:
+		joinWords(sum, b, func(x, y uint64) uint64 { return x | y })
+	case bitXor:
+		joinWords(sum, b, func(x, y uint64) uint64 { return x ^ y })
+	case bitNot:
+		joinWords(sum, b, func(x, _ uint64) uint64 { return ^x })
+	case bitDiff:
+		joinWords(sum, b, func(x, y uint64) uint64 { return y &^ x })
+	case bitDiff1, bitOne:
+		joinWords(sum, b, func(x, y uint64) uint64 { return x &^ y })
+	}
+}
+
+// joinWords is short enough to be inlined together with its function.
+func joinWords(sum, b []byte, join func(x, y uint64) uint64) {
+	for i := 0; i+8 <= len(sum); i += 8 {
+		word := sum[i : i+8]
+		binary.LittleEndian.PutUint64(word, join(binary.LittleEndian.Uint64(word), binary.LittleEndian.Uint64(b[i:i+8])))
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"math"
 	"slices"
+
+	"github.com/trivetdb/trivet/resp"
 )
 
 // A hyperLogLog is a HyperLogLog for changing. Its sparse encoding is a sequence of ops,
@@ -173,11 +175,17 @@ func (h *hyperLogLog) makeDense() bool {
 	dense := make([]byte, hllDenseSize)
 	copy(dense, h.b[:hllHeader])
 	dense[4] = hllDense
-	for i, rank := range r {
-		setDense(dense, i, rank)
-	}
+	r.pack(dense)
 	h.b = dense
 	return true
+}
+
+// finish returns the value to store, after which h must not change.
+func (h *hyperLogLog) finish() string {
+	if h.b[4] == hllDense {
+		return resp.Shared(h.b)
+	}
+	return string(h.b) // without the room that it had for growing
 }
 
 // hllAlpha is 1/(2 ln 2).
@@ -188,11 +196,16 @@ const hllAlpha = 0.721347520444481703680
 // float64, which rounds it: otherwise some processors would fuse it with the sum, and
 // nodes could differ.
 func (r *registers) estimate() int64 {
-	var ranks [hllHashBits + 2]int
-	for _, rank := range r {
-		if int(rank) < len(ranks) { // higher ranks are corrupt
-			ranks[rank]++
-		}
+	var parts [4][256]uint16 // so that equal neighbours do not wait for each other's count
+	for rest := r[:]; len(rest) >= 4; rest = rest[4:] {
+		parts[0][rest[0]]++
+		parts[1][rest[1]]++
+		parts[2][rest[2]]++
+		parts[3][rest[3]]++
+	}
+	var ranks [hllHashBits + 2]int // higher ranks are corrupt
+	for k := range ranks {
+		ranks[k] = int(parts[0][k] + parts[1][k] + parts[2][k] + parts[3][k])
 	}
 	const m = float64(hllRegisters)
 	z := float64(m * ertlTau((m-float64(ranks[hllHashBits+1]))/m))

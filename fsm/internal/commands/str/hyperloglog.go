@@ -76,13 +76,20 @@ func pfAdd(tx *exec.Tx, args [][]byte) resp.Value {
 		return fail
 	}
 	tx.Charge(cost.Made(len(s)))
+	elements := args[2:]
+	for ; exists && len(elements) > 0 && counts(s, elements[0]); elements = elements[1:] { // most do, and need no copy
+		tx.Charge(raiseSteps(s) + cost.Read(len(elements[0])))
+	}
+	if exists && len(elements) == 0 {
+		return exec.Bool(false)
+	}
 	h := hyperLogLog{b: []byte(s)}
 	if !exists {
 		h.b = newHLL()
 	}
 	changed := !exists
-	for _, element := range args[2:] {
-		tx.Charge(h.steps() + cost.Read(len(element)))
+	for _, element := range elements {
+		tx.Charge(raiseSteps(h.b) + cost.Read(len(element)))
 		grew, ok := h.raise(hllPlace(element))
 		if !ok {
 			return errCorruptHLL
@@ -91,18 +98,34 @@ func pfAdd(tx *exec.Tx, args [][]byte) resp.Value {
 	}
 	if changed {
 		h.b[hllHeader-1] |= hllStale
-		putText(tx, args[1], string(h.b))
+		putText(tx, args[1], h.finish())
 		tx.Notify(notify.String, "pfadd", args[1])
 	}
 	return exec.Bool(changed)
 }
 
-// steps returns the steps of raising a register.
-func (h *hyperLogLog) steps() int {
-	if h.b[4] == hllDense {
+// counts reports whether an element would leave a HyperLogLog as it is.
+func counts(s string, element []byte) bool {
+	index, rank := hllPlace(element)
+	if s[4] == hllDense {
+		return denseAt(s, index) >= rank
+	}
+	for at := hllHeader; at < len(s); {
+		op, ok := sparseAt(s, at)
+		if index -= op.run; !ok || index < 0 {
+			return op.rank >= rank
+		}
+		at += op.size
+	}
+	return false
+}
+
+// raiseSteps returns the steps of raising a register.
+func raiseSteps[S string | []byte](s S) int {
+	if s[4] == hllDense {
 		return cost.Element
 	}
-	return cost.Insert + cost.Made(min(len(h.b), hllSteps))
+	return cost.Insert + cost.Made(min(len(s), hllSteps))
 }
 
 // pfCount trusts the cached cardinality only for a single key: that of several is not the
@@ -158,16 +181,17 @@ func pfMerge(tx *exec.Tx, args [][]byte) resp.Value {
 	if dense && !h.makeDense() {
 		return errCorruptHLL
 	}
-	for i, rank := range all {
-		if rank > 0 {
-			if h.b[4] == hllSparse {
-				tx.Charge(cost.Insert + cost.Made(max(len(h.b)-maxSparse, 0)))
-			}
-			h.raise(i, rank) // always ok, since merge has checked the encoding
+	for i := 0; i < len(all) && h.b[4] == hllSparse; i++ {
+		if all[i] > 0 {
+			tx.Charge(cost.Insert + cost.Made(max(len(h.b)-maxSparse, 0)))
+			h.raise(i, all[i]) // always ok, since merge has checked the encoding
 		}
 	}
+	if h.b[4] == hllDense {
+		all.pack(h.b) // they include its own
+	}
 	h.b[hllHeader-1] |= hllStale
-	putText(tx, args[1], string(h.b))
+	putText(tx, args[1], h.finish())
 	tx.Notify(notify.String, "pfadd", args[1])
 	return resp.OK
 }
@@ -175,9 +199,7 @@ func pfMerge(tx *exec.Tx, args [][]byte) resp.Value {
 // merge raises the registers to those of s. It returns false if s is corrupt.
 func (r *registers) merge(s string) bool {
 	if s[4] == hllDense {
-		for i := range r {
-			r[i] = max(r[i], denseAt(s, i))
-		}
+		r.mergeDense(s)
 		return true
 	}
 	first := 0
@@ -195,6 +217,30 @@ func (r *registers) merge(s string) bool {
 		at += op.size
 	}
 	return first == hllRegisters
+}
+
+// mergeDense takes eight registers at a time: six bytes of s, and a word of r.
+func (r *registers) mergeDense(s string) {
+	const tops = 0x8080808080808080
+	s = s[hllHeader:]
+	for i := 0; i < len(r) && len(s) >= 6; i, s = i+8, s[6:] {
+		x := uint64(s[0]) | uint64(s[1])<<8 | uint64(s[2])<<16 | uint64(s[3])<<32 | uint64(s[4])<<40 | uint64(s[5])<<48
+		x = x&0x00000fff00000fff | x<<4&0x0fff00000fff0000
+		x = x&0x003f003f003f003f | x<<2&0x3f003f003f003f00
+		old := binary.LittleEndian.Uint64(r[i:])
+		greater := ((x | tops) - old) & tops >> 7 * 0xff // the bytes in which x is not less
+		binary.LittleEndian.PutUint64(r[i:], x&greater|old&^greater)
+	}
+}
+
+// pack writes all registers into a HyperLogLog of the dense encoding.
+func (r *registers) pack(b []byte) {
+	b = b[hllHeader:]
+	for from := r[:]; len(from) >= 4 && len(b) >= 3; from, b = from[4:], b[3:] {
+		b[0] = from[0] | from[1]<<6
+		b[1] = from[1]>>2 | from[2]<<4
+		b[2] = from[2]>>4 | from[3]<<2
+	}
 }
 
 // denseAt returns register i of the dense encoding, which has six bits for each, the

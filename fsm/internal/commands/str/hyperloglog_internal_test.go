@@ -59,3 +59,39 @@ func TestSparseRegisters(t *testing.T) {
 		}
 	}
 }
+
+func TestDenseRegistersInBulk(t *testing.T) {
+	rng := random.New(t)
+	var merged, want registers
+	for range 4 {
+		var r registers
+		for i := range r {
+			r[i] = uint8(rng.IntN(64))
+			want[i] = max(want[i], r[i])
+		}
+		packed := make([]byte, hllDenseSize)
+		r.pack(packed)
+		for i := range r {
+			if got := denseAt(packed, i); got != r[i] {
+				t.Fatalf("register %d is packed as %d, want %d", i, got, r[i])
+			}
+		}
+		if merged.mergeDense(string(packed)); merged != want {
+			t.Fatal("the merged registers are not the highest of each")
+		}
+	}
+}
+
+func TestCountsAgreesWithRaise(t *testing.T) {
+	rng, h := random.New(t), hyperLogLog{b: newHLL()}
+	for n := 1; n <= 6000; n++ { // until it is dense
+		element := fmt.Append(nil, rng.IntN(2*n))
+		counted := counts(string(h.b), element)
+		if grew, _ := h.raise(hllPlace(element)); grew == counted {
+			t.Fatalf("element %d: counted is %v, and grew is %v", n, counted, grew)
+		}
+	}
+	if h.b[4] != hllDense {
+		t.Error("the dense encoding was not reached")
+	}
+}

@@ -1,7 +1,6 @@
 package counters
 
 import (
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -19,8 +18,7 @@ type Command struct {
 	Name    string // as Redis's statistics show it
 	Classic bool   // only a classic port has it
 
-	mu   sync.Mutex
-	slow Slow
+	slow atomic.Pointer[Slow] // nil before the first entry of SLOWLOG
 }
 
 // Answered counts a reply if it is an error.
@@ -50,9 +48,7 @@ func (c *Command) reset() {
 	c.Rejected.Store(0)
 	c.Failed.Store(0)
 	c.Times.Store(nil)
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.slow = Slow{}
+	c.slow.Store(nil)
 }
 
 // Slow sums up entries of SLOWLOG, including those that it has dropped.
@@ -66,14 +62,21 @@ func (s Slow) Plus(o Slow) Slow { return Slow{s.Count + o.Count, s.Sum + o.Sum, 
 
 // AddSlow counts an entry of SLOWLOG.
 func (c *Command) AddSlow(took time.Duration) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.slow = c.slow.Plus(Slow{1, took, took})
+	for {
+		old, sum := c.slow.Load(), Slow{1, took, took}
+		if old != nil {
+			sum = sum.Plus(*old)
+		}
+		if c.slow.CompareAndSwap(old, &sum) {
+			return
+		}
+	}
 }
 
 // Slow returns the totals of the command's entries in SLOWLOG.
 func (c *Command) Slow() Slow {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.slow
+	if slow := c.slow.Load(); slow != nil {
+		return *slow
+	}
+	return Slow{}
 }

@@ -47,11 +47,17 @@ type report struct {
 	ctx    context.Context
 	status backend.Status
 	leads  bool
-	text   strings.Builder
+	text   []byte
 }
 
+// usualSize is room for the default sections, in bytes.
+const usualSize = 6 << 10
+
 // line adds a field.
-func (r *report) line(name string, value any) { fmt.Fprintf(&r.text, "%s:%v\r\n", name, value) }
+func (r *report) line(name string, value any) {
+	r.text = append(append(r.text, name...), ':')
+	r.text = append(fmt.Append(r.text, value), "\r\n"...)
+}
 
 // Info answers INFO. With claimLead the node describes itself as the primary even if it follows.
 func (s *Reporter) Info(ctx context.Context, args [][]byte, claimLead bool) resp.Value {
@@ -61,18 +67,18 @@ func (s *Reporter) Info(ctx context.Context, args [][]byte, claimLead bool) resp
 	}
 	all := wanted["all"] || wanted["everything"]
 	usual := len(args) == 1 || wanted["default"]
-	r := &report{Reporter: s, ctx: ctx, status: s.Backend.Status(), leads: s.Backend.Leads() || claimLead}
+	r := &report{Reporter: s, ctx: ctx, status: s.Backend.Status(), leads: s.Backend.Leads() || claimLead, text: make([]byte, 0, usualSize)}
 	for _, sec := range sections {
 		if !all && !wanted[sec.name] && (sec.extra || !usual) {
 			continue
 		}
-		if r.text.Len() > 0 {
-			r.text.WriteString("\r\n")
+		if len(r.text) > 0 {
+			r.text = append(r.text, "\r\n"...)
 		}
-		r.text.WriteString("# " + title(sec.name) + "\r\n")
+		r.text = fmt.Appendf(r.text, "# %s\r\n", title(sec.name))
 		sec.write(r)
 	}
-	return resp.Text(r.text.String())
+	return resp.Text(resp.Shared(r.text))
 }
 
 // title returns a section's heading.

@@ -122,7 +122,7 @@ func writeMemory(r *report) {
 	r.line("allocator_allocated", h.Used)
 	r.line("allocator_active", h.Active)
 	r.line("allocator_resident", h.Resident)
-	if total := memory.Machine("/"); total < math.MaxInt64 {
+	if total := readHost().memory; total < math.MaxInt64 {
 		size("total_system_memory", uint64(total))
 	}
 	writeScripts(r, size)

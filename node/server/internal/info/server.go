@@ -15,31 +15,24 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/node/internal/backend"
+	"github.com/trivetdb/trivet/node/memory"
 	"github.com/trivetdb/trivet/node/server/internal/reply"
 	"github.com/trivetdb/trivet/resp"
 )
 
 func writeServer(r *report) {
 	up := int64(time.Since(r.Counts.Started).Seconds())
-	arch := runtime.GOARCH
-	if arch == "amd64" {
-		arch = "x86_64"
-	}
-	release, _ := os.ReadFile("/proc/sys/kernel/osrelease")
-	system := strings.ToUpper(runtime.GOOS[:1]) + runtime.GOOS[1:]
-	polls := cmp.Or(map[string]string{"linux": "epoll", "windows": "iocp"}[runtime.GOOS], "kqueue")
-	commit := readBuild()
-	program, _ := os.Executable()
+	commit, host := readBuild(), readHost()
 	r.line("redis_version", r.RedisVersion)
 	r.line("trivet_version", r.Version)
 	r.line("redis_git_sha1", commit.revision)
 	r.line("redis_git_dirty", truth(commit.dirty))
 	r.line("redis_build_id", commit.id)
 	r.line("redis_mode", r.Mode())
-	r.line("os", strings.Join(append(strings.Fields(system+" "+string(release)), arch), " "))
+	r.line("os", host.system)
 	r.line("arch_bits", strconv.IntSize)
 	r.line("monotonic_clock", "POSIX clock_gettime")
-	r.line("multiplexing_api", polls)
+	r.line("multiplexing_api", host.polls)
 	r.line("go_version", runtime.Version())
 	r.line("process_id", os.Getpid())
 	r.line("process_supervised", "no")
@@ -49,12 +42,34 @@ func writeServer(r *report) {
 	r.line("server_time_usec", time.Now().UnixMicro())
 	r.line("uptime_in_seconds", up)
 	r.line("uptime_in_days", up/86400)
-	r.line("executable", program)
+	r.line("executable", host.program)
 	r.line("config_file", "") // there are only flags and CONFIG SET
 	for i, l := range r.Clients.Addresses() {
 		r.line(fmt.Sprintf("listener%d", i), l)
 	}
 }
+
+// A host is what stays the same while the process runs.
+type host struct {
+	system, polls, program string
+	memory                 int64 // see memory.Machine
+}
+
+var readHost = sync.OnceValue(func() host {
+	arch := runtime.GOARCH
+	if arch == "amd64" {
+		arch = "x86_64"
+	}
+	release, _ := os.ReadFile("/proc/sys/kernel/osrelease")
+	system := strings.ToUpper(runtime.GOOS[:1]) + runtime.GOOS[1:]
+	program, _ := os.Executable()
+	return host{
+		system:  strings.Join(append(strings.Fields(system+" "+string(release)), arch), " "),
+		polls:   cmp.Or(map[string]string{"linux": "epoll", "windows": "iocp"}[runtime.GOOS], "kqueue"),
+		program: program,
+		memory:  memory.Machine("/"),
+	}
+})
 
 // A build is what the Go toolchain has stored in the program.
 type build struct {
