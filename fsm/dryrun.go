@@ -10,7 +10,7 @@ import (
 
 // DryRun returns the replies to a group if it would change nothing, and otherwise nil. Like Read, it never changes the state.
 // It needs level 6. It also gives up at any error, at the limits that the request sets, and while the state refuses some writes. Of the request
-// it uses DB, Now, Seed, Light, Interrupter and Calls.
+// it uses DB, Now, Seed, Light, Interrupter, Interpreter and Calls.
 func (s *State) DryRun(g *Group, r Request) (replies []resp.Value) {
 	st := &s.store
 	if st.Follows() || st.Full() || st.Shortage.Active() || st.Settings.Misses() {
@@ -26,7 +26,7 @@ func (s *State) DryRun(g *Group, r Request) (replies []resp.Value) {
 	}()
 	tx := st.NewTx(false)
 	tx.Dry, tx.DB, tx.Now, tx.Seed, tx.Calls = true, r.DB, s.readAt(r.Now), r.Seed, r.Calls
-	tx.MaxReply, tx.Interrupter, tx.WorkLimit = r.Light, r.Interrupter, g.WorkLimit
+	tx.MaxReply, tx.Interrupter, tx.WorkLimit, tx.Machine = r.Light, r.Interrupter, g.WorkLimit, r.Interpreter
 	tx.BeginRequest()
 	d := decoder{b: g.buf}
 	var args [][]byte

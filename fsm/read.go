@@ -3,6 +3,7 @@ package fsm
 import (
 	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/internal/link"
+	"github.com/trivetdb/trivet/fsm/internal/lua"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -45,6 +46,8 @@ type Request struct {
 	Upcoming [][]byte
 	// Scratch saves allocations; may be nil.
 	Scratch *Scratch
+	// Interpreter saves a script most of the time that it takes to start; may be nil.
+	Interpreter *Interpreter
 	// Calls counts what a script calls; may be nil.
 	Calls *Calls
 	// Seen is called when the reply is built, before the state can change; may be nil.
@@ -55,6 +58,9 @@ type Request struct {
 
 // A Scratch is memory that consecutive reads reuse. The zero Scratch is ready.
 type Scratch struct{ tx Tx }
+
+// An Interpreter runs the scripts of consecutive reads. The zero Interpreter is ready.
+type Interpreter = lua.Machine
 
 // Read answers a command of a Read row. It never changes the state. Like all methods that look at
 // values, it panics with a value.StorageFault if cold data cannot be read.
@@ -76,7 +82,7 @@ func (s *State) Read(r Request) resp.Value {
 	tx.DB, tx.Now, tx.Seed, tx.Reads = r.DB, s.readAt(r.Now), r.Seed, true
 	tx.Stop, tx.Lookups, tx.Notices, tx.Calls = r.Stop, r.Lookups, r.Notices, r.Calls
 	tx.MaxReply, tx.Concurrent, tx.Peers, tx.WorkLimit, tx.Progress = r.Light, r.Modest, r.Peers, r.WorkLimit, r.Progress
-	tx.Allocating, tx.Interrupter, tx.Yields = r.Allocating, r.Interrupter, r.Yields
+	tx.Allocating, tx.Interrupter, tx.Yields, tx.Machine = r.Allocating, r.Interrupter, r.Yields, r.Interpreter
 	tx.BeginRequest()
 	tx.Running(r.Command.Row)
 	if r.User != "" {

@@ -6,6 +6,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
+	"github.com/trivetdb/trivet/fsm/internal/lua"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/internal/quota"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
@@ -58,6 +59,7 @@ type Tx struct {
 	Calls   *Calls            // counts what scripts call; may be nil
 	Seed    uint64            // of a read
 	Stop    func() bool       // of a read; see fsm.Request
+	Machine *lua.Machine      // runs the script of a read; may be nil
 
 	OnRead func(key []byte) // hears the keys that were read, for client-side caching; may be nil
 }

@@ -92,6 +92,9 @@ func (m *Machine) script(r *run, L *lua.LState, form *compiled) *lua.LFunction {
 	if m.Exclusive && form.script != nil && form.script.Env == r.env {
 		return form.script
 	}
+	if f := m.scripts[form]; f != nil && f.Env == r.env {
+		return f
+	}
 	L.RemoveContext()
 	r.pushChunk(L, form.proto)
 	L.Call(len(operators), 1)
@@ -102,9 +105,17 @@ func (m *Machine) script(r *run, L *lua.LState, form *compiled) *lua.LFunction {
 	detach(f, map[*lua.LFunction]bool{})
 	if m.Exclusive {
 		form.script = f
+	} else if m.Reused {
+		if m.scripts == nil || len(m.scripts) >= keptScripts {
+			m.scripts = map[*compiled]*lua.LFunction{}
+		}
+		m.scripts[form] = f
 	}
 	return f
 }
+
+// keptScripts is how many programs a Reused machine keeps alive.
+const keptScripts = 8
 
 // detach replaces the upvalues of constants, since even closed ones refer to the stack that they came from.
 func detach(f *lua.LFunction, seen map[*lua.LFunction]bool) {

@@ -50,7 +50,7 @@ func checkHoisted(t *testing.T, script string) int {
 	if first.reply != want.reply {
 		t.Errorf("%.200s: got %s, want %s", script, first.reply, want.reply)
 	}
-	for _, m := range []*Machine{{Exclusive: true}, {Exclusive: true}} {
+	for _, m := range []*Machine{{Exclusive: true}, {Exclusive: true}, {Reused: true}} {
 		for range 3 {
 			if again := runOn(m, hoisted); again != first {
 				t.Errorf("%.200s: got %v, and at first %v", script, again, first)

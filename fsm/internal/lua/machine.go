@@ -54,13 +54,17 @@ type Machine struct {
 	// Exclusive says that no other machine runs a program at the same time, so it may keep its constants there.
 	Exclusive bool
 
+	// Reused says that a machine that is not Exclusive will run more scripts, so it keeps their constants itself.
+	Reused bool
+
 	// Relayed says that the last run returned an error that came from the host.
 	Relayed bool
 
-	running *run          // see Held
-	idle    *lua.LState   // for the next run
-	spare   *run          // likewise
-	arena   *native.Arena // only if Exclusive: other machines run one script
+	running *run                         // see Held
+	idle    *lua.LState                  // for the next run
+	spare   *run                         // likewise
+	arena   *native.Arena                // only if Exclusive or Reused
+	scripts map[*compiled]*lua.LFunction // what hoisted programs have returned, if Reused
 	command command
 	around  surroundings // for the next script
 }
@@ -171,7 +175,7 @@ func (m *Machine) end(r *run, L *lua.LState) {
 // name the script by its id. A panic that is no error of Lua's ends a strict run and is
 // raised again here, for the state machine's fence.
 func (m *Machine) finish(r *run, id string, keys, argv [][]byte, code func(*lua.LState) lua.LValue) resp.Value {
-	if m.arena == nil && m.Exclusive {
+	if m.arena == nil && (m.Exclusive || m.Reused) {
 		m.arena = new(native.Arena)
 	}
 	r.Arena, m.arena = m.arena, nil

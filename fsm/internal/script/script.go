@@ -64,7 +64,11 @@ func runLua(tx *exec.Tx, keys, argv [][]byte, readOnly, full bool, code func(*lu
 	tx.Typed, tx.InScript = nil, true
 	m := &tx.Store().Machine
 	if !tx.Write {
-		m = &lua.Machine{Stop: tx.Stop} // reads run concurrently
+		if m = tx.Machine; m == nil { // reads run concurrently
+			m = new(lua.Machine)
+		}
+		m.Stop, m.Reused = tx.Stop, tx.Machine != nil
+		defer func() { m.Stop = nil }()
 	} else {
 		m.Exclusive, m.Borrows = true, 0
 		if least := len(tx.Large) / 8; least > 0 && slices.ContainsFunc(argv, func(arg []byte) bool { return len(arg) >= least && tx.InLarge(arg) }) {

@@ -11,7 +11,7 @@ import (
 )
 
 // A write that changes nothing is a read: it needs no entry and no sync. Only running it tells, so the node runs it on its
-// own state first, and once more when that is known to be current.
+// own state first, and once more if that state or its time turns out not to have been current.
 
 const (
 	// maxDryGroup and maxDryReply are the bytes of a group that is tried, and of its replies.
@@ -48,7 +48,9 @@ func (r *Replica) tryAsRead(ctx context.Context, db int, g *fsm.Group) (replies 
 		return nil
 	}
 	defer func() { b.record(began, replies != nil) }()
-	if r.machine.dryRun(g, fsm.Request{DB: db, Now: r.machine.clock.Local()}) == nil {
+	var calls fsm.Calls
+	applied, request := r.machine.applied.load(), fsm.Request{DB: db, Now: r.machine.clock.Local(), Calls: &calls}
+	if replies = r.machine.dryRun(g, request); replies == nil {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, dryPatience)
@@ -57,8 +59,10 @@ func (r *Replica) tryAsRead(ctx context.Context, db int, g *fsm.Group) (replies 
 	if err != nil {
 		return nil
 	}
-	var calls fsm.Calls
-	replies = r.machine.dryRun(g, fsm.Request{DB: db, Now: now, Calls: &calls})
+	if now != request.Now || r.machine.applied.load() != applied {
+		calls, request.Now = fsm.Calls{}, now
+		replies = r.machine.dryRun(g, request)
+	}
 	if replies != nil && calls.Any() {
 		r.cfg.Events.Called(calls)
 	}
@@ -77,5 +81,7 @@ func (m *machine) dryRun(g *fsm.Group, r fsm.Request) []resp.Value {
 		return nil
 	}
 	r.Seed, r.Light, r.Interrupter = rand.Uint64(), maxDryReply, new(impatient)
+	r.Interpreter = interpreters.Get().(*fsm.Interpreter)
+	defer interpreters.Put(r.Interpreter)
 	return m.state.DryRun(g, r)
 }

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -21,6 +22,10 @@ const (
 func (m *machine) read(r *fsm.Request) (v resp.Value, err error) {
 	defer onStorageFault(func(error) { err = errBroken }) // the store has asked for a restart
 	r.Faulty, r.Allocating, r.Yields = m.panicked, m.allocating, true
+	if r.Command.RunsScript() {
+		r.Interpreter = interpreters.Get().(*fsm.Interpreter)
+		defer interpreters.Put(r.Interpreter)
+	}
 	if v, err = m.readLong(r); !same(v, fsm.Crowded) {
 		return v, err
 	}
@@ -28,6 +33,9 @@ func (m *machine) read(r *fsm.Request) (v resp.Value, err error) {
 	r.Yields = false
 	return m.readLong(r)
 }
+
+// interpreters are shared by the reads and dry runs of all clients.
+var interpreters = sync.Pool{New: func() any { return new(fsm.Interpreter) }}
 
 func (m *machine) readLong(r *fsm.Request) (v resp.Value, err error) {
 	if r.Command.Flags&spec.Fast != 0 || r.Seen != nil {
