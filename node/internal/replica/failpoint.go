@@ -24,6 +24,8 @@ var Failpoints = map[string]func(*Replica){
 			return 0, result, err
 		}
 	},
+	// The leader vouches for an entry before it has synced it.
+	"early-commit-unsynced": func(r *Replica) { r.sequencer.log = hastyLog{r.sequencer.log, r} },
 	// One batch in eight is sent again, under another number.
 	"numbers": func(r *Replica) {
 		send := r.proposer.send
@@ -37,6 +39,19 @@ var Failpoints = map[string]func(*Replica){
 			return index, result, err
 		}
 	},
+}
+
+// A hastyLog reports an entry as synced once it is built.
+type hastyLog struct {
+	proposalLog
+	r *Replica
+}
+
+func (l hastyLog) Propose(build func() ([]byte, error)) (uint64, any, error) {
+	return l.proposalLog.Propose(func() ([]byte, error) {
+		defer l.r.sequencer.synced(l.r.group.Term(), l.r.group.LastIndex()+1)
+		return build()
+	})
 }
 
 func (r *Replica) failpoint() {

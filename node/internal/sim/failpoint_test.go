@@ -16,11 +16,14 @@ import (
 // One is missing: fixed-timeouts shows only if timers fire late, and virtual time is never late.
 func TestFailpoints(t *testing.T) {
 	const most = 500 // seeds
+	const lostCommit = "not linearizable|replicas differ|committed|a job is lost"
 	for point, want := range map[string]string{
 		"heartbeat-fast-path":   "has stored term|is in term \\d+ after|logs do not match|two leaders",
 		"stale-reads":           "not linearizable",
 		"own-writes":            "does not read its own write",
 		"early-commit-unread":   "not linearizable",
+		"early-commit-minority": lostCommit,
+		"early-commit-unsynced": lostCommit,
 		"numbers":               "does not count exactly once",
 		"forget=SET":            "not linearizable",
 		"forget=LPUSH":          "a job is lost",
