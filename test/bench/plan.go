@@ -66,12 +66,13 @@ func (b *bench) partsSteps() (steps []step) {
 // wideSteps compare one node with one Redis, operation by operation.
 func (b *bench) wideSteps() (steps []step) {
 	var rows []report.Goal
+	servers := &wide.Servers{Machine: b.machine}
 	for _, op := range wide.Operations() {
 		if !b.only.MatchString("wide/" + op.Name) {
 			continue
 		}
 		steps = append(steps, step{name: "wide " + op.Name, takes: time.Duration(b.rounds) * (time.Second + 3*b.cell), do: func(ctx context.Context) error {
-			row, err := op.Compare(ctx, b.machine, b.rounds, b.cell)
+			row, err := servers.Compare(ctx, op, b.rounds, b.cell)
 			if err != nil {
 				return err
 			}
@@ -84,6 +85,7 @@ func (b *bench) wideSteps() (steps []step) {
 		return nil
 	}
 	return append(steps, step{name: "wide, the median", do: func(context.Context) error {
+		servers.Close()
 		if len(rows) > 0 {
 			b.run.Goals = append(append(b.run.Goals, rows...), wide.Summary(rows))
 		}

@@ -14,8 +14,7 @@ import (
 type contender struct {
 	name   string
 	kind   peer.Kind
-	bound  float64 // how many times its rate trivet is to reach
-	memory int64   // the limit, if it needs one
+	memory int64 // the limit, if it needs one
 	// broker returns a new queue, or one that is empty.
 	broker func(ctx context.Context, addr string, round int) (load.Broker, error)
 }
@@ -31,18 +30,21 @@ func acknowledged(ctx context.Context, e *Env) (goals []report.Goal, err error) 
 		b := load.QuorumBroker{Addr: addr, Queue: fmt.Sprint("jobs", round)} // the last acknowledgements may not have arrived
 		return b, b.Declare(ctx)
 	}
-	ours := contender{"trivet", peer.Trivet, 1, 0, list(false)}
-	for _, theirs := range []contender{{"Redis with WAITAOF 1 1", peer.Replicated, 1.5, 0, list(true)}, {"RabbitMQ", peer.RabbitMQ(e.RabbitMQ), 2, 4 << 30, quorum}} {
-		rates, err := race(ctx, e, [2]contender{ours, theirs})
+	for _, theirs := range []contender{{"Redis with WAITAOF 1 1", peer.Replicated, 0, list(true)}, {"RabbitMQ", peer.RabbitMQ(e.RabbitMQ), 4 << 30, quorum}} {
+		rates, err := race(ctx, e, [2]contender{{"trivet", peer.Defaults, 0, list(false)}, theirs})
 		if err != nil {
 			return goals, err
 		}
-		goals = append(goals, ratio(report.Goal{Name: "jobs pushed and acknowledged, against " + theirs.name, Against: theirs.name, Bound: theirs.bound, AtLeast: true}, "a second", rates[0], rates[1]))
+		for i, at := range []string{"a follower", "the leader"} {
+			name := "jobs pushed and acknowledged at " + at + ", against " + theirs.name
+			goals = append(goals, ratio(report.Goal{Name: name, Against: theirs.name, Bound: float64(2 + i), AtLeast: true}, "a second", rates[i], rates[2]))
+		}
 	}
 	return goals, nil
 }
 
-func race(ctx context.Context, e *Env, both [2]contender) (rates [2][]float64, err error) {
+// race returns the rates at a follower of the first server, at its leader, and at the leader of the second.
+func race(ctx context.Context, e *Env, both [2]contender) (rates [3][]float64, err error) {
 	var servers [2]*peer.Server
 	for i, c := range both {
 		m := e.Machine
@@ -52,15 +54,17 @@ func race(ctx context.Context, e *Env, both [2]contender) (rates [2][]float64, e
 		}
 		defer servers[i].Close()
 	}
-	for round := range 1 + e.scale(5, 1) {
-		for i, s := range servers {
-			b, err := both[i].broker(ctx, s.Addrs[s.Lead], round)
+	ours, theirs := servers[0], servers[1]
+	for round := range 1 + e.scale(3, 1) {
+		for i, addr := range []string{ours.Addrs[ours.Follower()], ours.Addrs[ours.Lead], theirs.Addrs[theirs.Lead]} {
+			c := both[i/2]
+			b, err := c.broker(ctx, addr, round)
 			if err != nil {
 				return rates, err
 			}
-			rate, err := load.Acknowledged(ctx, b, load.Work{Size: 64, Clients: 50}, time.Duration(e.scale(3000, 200))*time.Millisecond)
+			rate, err := load.Acknowledged(ctx, b, load.Work{Size: 64, Clients: 50}, time.Duration(e.scale(5000, 200))*time.Millisecond)
 			if err != nil {
-				return rates, fmt.Errorf("%s: %w", both[i].name, err)
+				return rates, fmt.Errorf("%s: %w", c.name, err)
 			}
 			if round > 0 { // the first warms up
 				rates[i] = append(rates[i], rate)

@@ -2,10 +2,6 @@ package goal
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/trivetdb/trivet/test/bench/load"
@@ -29,9 +25,6 @@ func (c cost) of(name string, size, clients, pipeline int) func(context.Context,
 	return func(ctx context.Context, e *Env) ([]report.Goal, error) {
 		return c.compare(ctx, e, func(s *peer.Server) (float64, error) {
 			run, err := s.Target.Prepare(ctx, w, time.Duration(e.scale(1500, 200))*time.Millisecond)
-			if err == nil && name == "RPOP" { // the snapshot or rewrite after filling the list is a cost of the pushes
-				err = awaitIdle(ctx, s)
-			}
 			if err != nil {
 				return 0, err
 			}
@@ -47,27 +40,6 @@ func (c cost) of(name string, size, clients, pipeline int) func(context.Context,
 			return 1e6 * (after - before) / float64(result.Ops), err
 		})
 	}
-}
-
-// awaitIdle waits until a server has no work left in the background.
-func awaitIdle(ctx context.Context, s *peer.Server) error {
-	const span, idle = 500 * time.Millisecond, 0.035 // seconds of CPU time
-	c, err := load.Dial(ctx, s.Addrs[s.Lead])
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	return s.Until(ctx, func() error {
-		before, err1 := s.CPU()
-		sleep(ctx, span)
-		after, err2 := s.CPU()
-		info, err3 := c.Do("INFO", "persistence")
-		unfinished, _ := filepath.Glob(filepath.Join(s.Processes[0].Dir, "../*/snapshots/*.tmp")) // one may be waiting for the disk
-		if after-before > idle || len(unfinished) > 0 || strings.Contains(fmt.Sprint(info), "in_progress:1") {
-			return errors.New("the server is still busy")
-		}
-		return errors.Join(err1, err2, err3)
-	})
 }
 
 func (c cost) ofBullMQ(ctx context.Context, e *Env) ([]report.Goal, error) {

@@ -64,7 +64,7 @@ func zoneDelay() (time.Duration, error) {
 	return max(zoneTrip-median(trips)/2, time.Microsecond), nil
 }
 
-// zoneLatency compares single writes with the round trips and the sync that they cannot do without.
+// zoneLatency compares single writes with the round trip and the sync that they cannot do without.
 func zoneLatency(ctx context.Context, e *Env, s *peer.Server, delay time.Duration) ([]report.Goal, error) {
 	conns, err := dialAll(ctx, []string{s.Addrs[s.Lead], s.Addrs[(s.Lead+1)%len(s.Addrs)]})
 	if err != nil {
@@ -92,13 +92,16 @@ func zoneLatency(ctx context.Context, e *Env, s *peer.Server, delay time.Duratio
 	}
 	var goals []report.Goal
 	for i, at := range []string{"the leader", "a follower"} {
-		took, limit := median(writes[i]), time.Duration(1+i)*median(trips)+median(syncs)
+		took, limit := median(writes[i]), median(trips)+median(syncs)
 		goals = append(goals, report.Goal{
 			Name: "three zones, median of a write at " + at, Against: "the physical limit", Bound: 1.3, Unit: "×", Measured: float64(took) / float64(limit),
 			Note: fmt.Sprintf("%.2f ms; a round trip takes %.2f ms, and a sync %.2f ms", milliseconds(took), milliseconds(median(trips)), milliseconds(median(syncs))),
 		})
 	}
-	return goals, nil
+	return append(goals, report.Goal{
+		Name: "three zones, a write at a follower", Against: "one at the leader", Bound: 1.2, Unit: "×",
+		Measured: float64(median(writes[1])) / float64(median(writes[0])), Note: fmt.Sprint("medians of ", len(writes[0])),
+	}), nil
 }
 
 // timeSyncs times the cheapest durable write: fdatasync of a block that the file already has.

@@ -32,6 +32,11 @@ func benchmarkAll(ctx context.Context, addrs, args []string) (Result, error) {
 	return sum, errors.Join(faults...)
 }
 
+// Counted sends n requests of a work that redis-benchmark knows.
+func Counted(ctx context.Context, addr string, w Work, n int) (Result, error) {
+	return redisBenchmark(ctx, addr, strings.Fields(fmt.Sprintf("-t %s -n %d -d %d -c %d -P %d", strings.ToLower(w.Name), n, w.Size, w.Clients, w.Pipeline)))
+}
+
 func redisBenchmark(ctx context.Context, addr string, args []string) (Result, error) {
 	host, port, err := net.SplitHostPort(addr)
 	if err != nil {

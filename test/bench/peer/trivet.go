@@ -15,6 +15,9 @@ const Linearizable = "trivet-linear"
 // Trivet is what this repository makes.
 var Trivet = Kind{"trivet", "three nodes, fsync by a majority before each acknowledgement; local reads", trivet()}
 
+// Defaults is trivet with its default settings, and clients at the leader.
+var Defaults = TrivetWith("--reads", "linearizable")
+
 // Recommended is trivet as the docs recommend it. Its clients may reach any node, and get the slower kind.
 var Recommended = Kind{"trivet-follower", "clients at a follower, which forwards writes; linearizable reads", func(ctx context.Context, m Machine, s *Server) error {
 	err := trivet("--reads", "linearizable")(ctx, m, s)

@@ -64,6 +64,7 @@ func aims() []aim {
 	add("LPUSH of 1 KiB", "trivet", "LPUSH", 1024, 50, 16, "redis+2", 0.9)
 	add("jobs, from the push to the blocked pop", "trivet", "JOBS", 64, 50, 1, "redis+2", 0.85)
 	add("jobs, from the push to the blocked pop", "trivet", "JOBS", 64, 500, 1, "redis+2", 0.85)
+	add("jobs at a follower", "trivet-follower", "JOBS", 64, 50, 1, "redis+2", 0.7)
 	few("script of 20 calls", "SCRIPT", "redis+2", 1, 1)
 	few("SET", "SET", "etcd", 4, 4, 4)
 	few("SET", "SET", "nats", 4, 4, 4)
