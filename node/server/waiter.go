@@ -81,7 +81,7 @@ func (b *blocked) addRequest() (tracked bool) {
 		tracked = b.takes
 	case b.prefix:
 		mode := fsm.WaitForTurn
-		if b.takes = !s.Classic && fsm.Undoable(b.Row.Command, &b.wait) && s.wantsReturns(b.Row, b.Args); b.takes {
+		if b.takes = b.mayBeServed(); b.takes {
 			mode = fsm.WaitToTake
 		}
 		w.group.AddWait(b.number, mode)
@@ -98,6 +98,16 @@ func (b *blocked) addRequest() (tracked bool) {
 	w.tracked = w.tracked || tracked
 	w.group.AddPop(number, b.Row.Command, b.Args, b.typed)
 	return tracked
+}
+
+// mayBeServed reports whether the state may run the command for the client. One that caches moves its element itself, since
+// the invalidation of the destination has to follow the reply.
+func (b *blocked) mayBeServed() bool {
+	s := b.s
+	if s.Classic || s.feeds.Tracking.On && !b.Row.Pops {
+		return false
+	}
+	return fsm.Undoable(b.Row.Command, &b.wait) && s.wantsReturns(b.Row, b.Args)
 }
 
 func (b *blocked) amongMany() bool { return b.s.srv.counts.Blocked.Load() >= manyBlocked }
