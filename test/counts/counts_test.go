@@ -28,7 +28,7 @@ func TestCountsDoNotGrow(t *testing.T) {
 		{"BRPOP", alone(1, wait), leader, leader, 1.1, limits{78, 6500, 11.6, 9.1}},
 		{"BullMQ", bullmq{}, leader, leader, 1.15, limits{118, 14500, 0, 0}},
 		{"forwarded-SET/leader", alone(1, set), follower, leader, 1.05, limits{73, 5800, 13.9, 8.2}},
-		{"forwarded-SET/follower", alone(1, set), follower, follower, 1.05, limits{54.5, 5300, 7.1, 11}},
+		{"forwarded-SET/follower", alone(1, set), follower, follower, 1.05, limits{63, 5300, 9.7, 11}}, // it commits and applies the entry before it answers
 		{"GET-at-follower", alone(1, get), follower, follower, 1.1, limits{7.5, 0, 3, 6}},
 	} {
 		t.Run(row.name, func(t *testing.T) {
