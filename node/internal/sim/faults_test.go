@@ -23,6 +23,7 @@ var faults = []struct {
 }{
 	{"isolate", (*fault).isolate},
 	{"split", (*fault).split},
+	{"pair", (*fault).pair},
 	{"cut", (*fault).cut},
 	{"one-way", (*fault).oneWay},
 	{"loss", (*fault).loss},
@@ -171,6 +172,27 @@ func (f *fault) cut()     { f.degrade(f.self(), []string{f.peer()}, cutLink, tru
 func (f *fault) split() {
 	with := len(f.others) / 2
 	f.degrade(append(f.self(), names(f.others[:with])...), names(f.others[with:]), cutLink, true)
+}
+
+// pair leaves the leader with one follower and a slow disk. Then the leader loses power and that follower is isolated, so
+// the next leader lacks whatever only those two have seen.
+func (f *fault) pair() {
+	leader := f.leader()
+	rest := slices.DeleteFunc(append(f.others, f.victim), func(m *member) bool { return m == leader })
+	if leader == nil || len(rest) < 2 {
+		return
+	}
+	f.victim, f.others = rest[0], append(rest[1:], leader)
+
+	f.lasts = between(f.rand, 100*time.Millisecond, time.Second)
+	leader.SlowDisk(pick(f.rand, 0, time.Second))
+	f.degrade([]string{leader.Name, f.victim.Name}, names(rest[1:]), cutLink, true)
+	f.note("its leader %s loses power", leader.Name)
+	leader.end(losePower, 0)
+	leader.SlowDisk(0)
+
+	f.lasts = between(f.rand, time.Second, 5*time.Second)
+	f.isolate()
 }
 
 func (f *fault) oneWay() {
