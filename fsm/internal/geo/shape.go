@@ -26,16 +26,22 @@ func (s *Shape) reach() float64 {
 	return float64(r * s.Unit)
 }
 
-// surely is a factor that outweighs all rounding.
-const surely = 1 + 1e-9
+// surelyBeyond reports whether two points are so much farther apart than a distance that no rounding matters. So it
+// can use Go's trigonometry, which is much faster than that of package calc, but differs between processors.
+func surelyBeyond(p, q Point, meters float64) bool {
+	lat1, lat2 := radians(p.Lat), radians(q.Lat)
+	u, v := math.Sin((lat2-lat1)/2), math.Sin((radians(q.Lon)-radians(p.Lon))/2)
+	chord := math.Sqrt(u*u + math.Cos(lat1)*math.Cos(lat2)*v*v) // never longer than the arc
+	return 2*earthRadius*chord > meters*1.001+0.001
+}
 
 // Contains reports whether a point is in the shape, and how far from its center
 // it is, in meters.
 func (s *Shape) Contains(p Point) (distance float64, ok bool) {
 	if !s.Box {
 		radius := float64(s.Radius * s.Unit)
-		if latDistance(p.Lat, s.Center.Lat) > float64(radius*surely) {
-			return 0, false // without the trigonometry
+		if surelyBeyond(s.Center, p, radius) {
+			return 0, false
 		}
 		distance = s.Center.Distance(p)
 		return distance, distance <= radius

@@ -71,21 +71,21 @@ func (r *run) breakOff(p any) {
 	r.Left = -1
 }
 
-// deeper counts the running thread among those that wait, as another is about to run; back
-// undoes that. It returns false if that would be too deep.
-func (c call) deeper() (back func(), ok bool) {
+// deeper counts the running thread among those that wait, as another is about to run. The caller
+// undoes that by setting below to what it was before. It returns false if that would be too deep.
+func (c call) deeper() (before depth, ok bool) {
 	r := c.run()
+	before = r.below
 	if !r.Strict() {
-		return func() {}, true
+		return before, true
 	}
-	before := r.below
 	r.below.frames += r.framesOf(c.LState)
 	r.below.registers += native.Registers(c.LState)
 	if r.below.frames > maxFrames || r.below.registers > maxRegisters {
 		r.below = before
-		return nil, false
+		return before, false
 	}
-	return func() { r.below = before }, true
+	return before, true
 }
 
 // payGrown pays for the growth of a thread's stack, which had room for before values.

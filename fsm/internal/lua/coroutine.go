@@ -78,7 +78,7 @@ func (c call) resume(th *lua.LState, args []lua.LValue) (results []lua.LValue, f
 	}
 	c.Charge(callCost / 5)
 	c.Pay(resumeCost + 2*len(args))
-	back, ok := c.deeper()
+	below, ok := c.deeper()
 	if !ok {
 		return nil, lua.LString("C stack overflow")
 	}
@@ -90,7 +90,7 @@ func (c call) resume(th *lua.LState, args []lua.LValue) (results []lua.LValue, f
 	c.G.CurrentThread = current
 	r.threads.pending--
 	r.threads.callbacks = callbacks
-	back()
+	r.below = below
 	if s, ok := faultText(err); ok && r.Strict() && strings.HasPrefix(s, mistake) {
 		r.breakOff(errors.New(s))
 	}

@@ -20,7 +20,7 @@ func (c call) protect(f lua.LValue, args []lua.LValue) (results []lua.LValue, fa
 	}
 	c.Charge(pcallCost)
 	c.Pay(len(args))
-	back, ok := c.deeper()
+	below, ok := c.deeper()
 	if !ok {
 		return nil, lua.LString("C stack overflow")
 	}
@@ -43,7 +43,7 @@ func (c call) protect(f lua.LValue, args []lua.LValue) (results []lua.LValue, fa
 	c.G.CurrentThread = current
 	r.threads.pending--
 	r.threads.callbacks = callbacks
-	back()
+	r.below = below
 	c.payGrown(th, room)
 	if fault != nil {
 		c.Charge(faultCost)
@@ -51,9 +51,7 @@ func (c call) protect(f lua.LValue, args []lua.LValue) (results []lua.LValue, fa
 		return nil, fault
 	}
 	c.Spread(th.GetTop())
-	for i := 1; i <= th.GetTop(); i++ {
-		results = append(results, th.Get(i))
-	}
+	results = stackFrom(th, 1)
 	th.SetTop(0)
 	r.threads.idle = append(r.threads.idle, th)
 	return results, nil
@@ -135,11 +133,15 @@ func (r *run) words(v lua.LValue) lua.LValue {
 }
 
 // rest returns the arguments from n.
-func (c call) rest(n int) (args []lua.LValue) {
-	for ; n <= c.GetTop(); n++ {
-		args = append(args, c.Get(n))
+func (c call) rest(n int) []lua.LValue { return stackFrom(c.LState, n) }
+
+// stackFrom returns the values of a thread's stack from n.
+func stackFrom(L *lua.LState, n int) []lua.LValue {
+	values := make([]lua.LValue, max(L.GetTop()-n+1, 0))
+	for i := range values {
+		values[i] = L.Get(n + i)
 	}
-	return args
+	return values
 }
 
 // answer pushes the results of a protected call.

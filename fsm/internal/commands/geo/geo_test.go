@@ -127,3 +127,17 @@ func freeTx() *exec.Tx {
 	s := exec.NewStore(0)
 	return s.NewTx(true)
 }
+
+// The rough test that spares most members the exact distance never decides at the edge of a circle.
+func TestEdgeOfCircle(t *testing.T) {
+	g := random.New(t)
+	for range 20_000 {
+		center, p := randomPoint(g), randomPoint(g)
+		near := math.Pow(10, -12*g.Float64())
+		p = geo.Point{Lon: center.Lon + near*(p.Lon-center.Lon), Lat: center.Lat + near*(p.Lat-center.Lat)}
+		s := geo.Shape{Center: center, Unit: 1, Radius: center.Distance(p)}
+		if _, ok := s.Contains(p); !ok {
+			t.Fatalf("%+v lacks %+v, which is on its edge", s, p)
+		}
+	}
+}

@@ -162,7 +162,10 @@ func (h *Heap) thread(L *lua.LState) {
 
 // ClearStack drops the values that earlier calls have left above the top of an idle thread's
 // stack. A Heap would count them, and they depend on what this node has run before.
-func ClearStack(L *lua.LState) { clear(registrySlots.of(threadSlots.of(unsafe.Pointer(L)))) }
+func ClearStack(L *lua.LState) { clear(slotsOf(L)) }
+
+// slotsOf returns a thread's stack of values.
+func slotsOf(L *lua.LState) []lua.LValue { return registrySlots.of(threadSlots.of(unsafe.Pointer(L))) }
 
 // Discards reports whether the caller of the running function takes none of its results.
 func Discards(L *lua.LState) bool { return frameResults.of(threadFrame.of(unsafe.Pointer(L))) == 0 }

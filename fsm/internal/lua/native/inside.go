@@ -80,9 +80,7 @@ func Frames(L *lua.LState) int {
 }
 
 // Registers returns how many values a thread's stack has room for.
-func Registers(L *lua.LState) int {
-	return reflect.ValueOf(L).Elem().Field(threadRegistry).Elem().Field(registryArray).Cap()
-}
+func Registers(L *lua.LState) int { return cap(slotsOf(L)) }
 
 // Walked returns how many places LTable.Next has passed from one key of t to the next. Nil
 // stands for the start and the end.

@@ -19,7 +19,7 @@ const AskCounts = "COUNTS"
 // deletion ends the wait. Last comes 1 if the node is not paused.
 func (r *Registry) OwnCounts() resp.Value {
 	all, gone := resp.List(), resp.List()
-	for _, c := range r.List() {
+	for _, c := range r.unordered() {
 		b := c.Blocked.Load()
 		if b == nil || b.Row == nil {
 			continue
@@ -99,7 +99,7 @@ func (r *Registry) Census() Census {
 	n.UnpausedNodes = unpausedIn(answers) + silent
 	n.Paused, n.PausedFor = r.Pause.Left()
 	keys, since := map[Key]bool{}, time.Now().Add(-activeTime).UnixMilli()
-	for _, c := range r.List() {
+	for _, c := range r.unordered() {
 		n.MaxInput = max(n.MaxInput, c.Gauges.buffer.Load(), c.Usage.Get(budget.Requests))
 		n.MaxOutput = max(n.MaxOutput, int64(c.Out.Len()))
 		if b := c.Blocked.Load(); b != nil && !b.Until.IsZero() {

@@ -163,11 +163,15 @@ func (r *Registry) Find(id int64) *Conn {
 
 // List returns the connections, the oldest first.
 func (r *Registry) List() []*Conn {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	list := slices.AppendSeq(make([]*Conn, 0, len(r.conns)), maps.Values(r.conns))
+	list := r.unordered()
 	slices.SortFunc(list, func(a, b *Conn) int { return int(a.ID - b.ID) })
 	return list
+}
+
+func (r *Registry) unordered() []*Conn {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.AppendSeq(make([]*Conn, 0, len(r.conns)), maps.Values(r.conns))
 }
 
 // Count returns the number of connections on the classic port, or on the other.
