@@ -183,10 +183,10 @@ func moves(l library) int {
 	return 0
 }
 
-// passes returns how many of a producer's jobs a full cluster may take for something else. To it, arq's short sorted
-// set of IDs is other data, of which a connection may store 16 KiB without waiting. A job has its ID twice.
+// passes returns how many of a producer's jobs a full cluster may take for other data, of which a connection may store 16 KiB.
+// So it does with arq's short sorted set of IDs, and with streaQ's stream until a worker gives it a group. A job has its ID twice.
 func passes(l library) int {
-	if l.name == arq.name {
+	if l.name == arq.name || l.name == streaq.name {
 		return 16 << 10 / 64
 	}
 	return moves(l)
