@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/transaction"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
@@ -132,6 +133,9 @@ func loadEnd(tx *Tx, args [][]byte) resp.Value {
 		takeFromPrimary(tx.Store(), from)
 	default:
 		replaceData(tx.Store(), from)
+		if tx.Has(level.Waiters) { // nobody will tell whether these arrived. A standby hears that from its primary
+			transaction.Requeue(tx, from.store.Deliveries.List)
+		}
 	}
 	if tx.Has(level.FullRestores) && !merges { // a shortage of the new data has a headroom of its own
 		clear(tx.Store().Shortage.Base[:])

@@ -114,7 +114,7 @@ func TestWaiters(t *testing.T) {
 		"a lost node": {
 			{"1 TAKE BLPOP q 0; 2 TAKE BLPOP q 0; RPUSH q x", "1; 1 gets q x"},
 			{"TX|DISMISS 7 0", "0"},
-			{"TX|LOST 7 1; LLEN q", "1; 2 may try"},
+			{"TX|LOST 7 1; LLEN q", "1; 2 may try; 1 is returned"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -125,9 +125,12 @@ func TestWaiters(t *testing.T) {
 				replies := applyGroup(m, 1, groupOf(strings.Split(step[0], "; ")...))
 				got := flatText(replies[len(replies)-1])
 				for _, n := range m.State.TakeNotices() {
-					if n.Served {
+					switch {
+					case n.Served:
 						got += fmt.Sprint("; ", n.Number, " gets ", flatText(n.Reply))
-					} else {
+					case n.Returned:
+						got += fmt.Sprint("; ", n.Number, " is returned")
+					default:
 						got += fmt.Sprint("; ", n.Number, " may try")
 					}
 				}
@@ -220,5 +223,22 @@ func TestRandomWaiters(t *testing.T) {
 	}
 	if stored != int64(2*pushed) {
 		t.Errorf("of %d elements, %d are there once all pops have returned", 2*pushed, stored)
+	}
+}
+
+// A backup does not know whether a job in transit has arrived, so a restore puts it back.
+func TestRestoreReturnsJobsInTransit(t *testing.T) {
+	from := fsmtest.New(t)
+	applyGroup(from, 1, groupOf("1 TAKE BLPOP q 0", "2 TAKE BLMOVE q taken LEFT LEFT 0", "3 TAKE BZPOPMIN z 0", "4 TAKE BLPOP q 0"))
+	applyGroup(from, 1, groupOf("RPUSH q a b delivered c", "ZADD z 1 m", "TX|DELIVERED 4"))
+	backup := string(fsmtest.Encoded(t, from.State))
+
+	to := fsmtest.New(t)
+	to.Do(2, "LOAD|BEGIN", "id", "force")
+	to.Do(2, "LOAD|PART", "id", "0", backup)
+	to.Do(2, "LOAD|END", "id", "force")
+	got := applyGroup(to, 2, groupOf("LRANGE q 0 -1", "LLEN taken", "ZCARD z"))
+	if text := flatText(resp.List(got...)); text != "a b c 0 1" {
+		t.Errorf("got %q", text)
 	}
 }

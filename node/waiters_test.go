@@ -2,6 +2,7 @@ package node
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 )
@@ -105,4 +106,24 @@ func startAtLevel5(t *testing.T) *cluster {
 		until(t, "level 5", func() bool { return m.Level() == 5 })
 	}
 	return c
+}
+
+// What CLIENT UNBLOCK answers is true, also if a push follows at once.
+func TestUnblockBeforePush(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		c := startCluster(t, 3, nil)
+		follower := c.others(c.settled())[0]
+		for round := range 20 {
+			key := fmt.Sprint("q", round)
+			worker := follower.pop("CLIENT ID\r\nBLPOP " + key + " 0")
+			id := strings.TrimPrefix(worker.answer(), ":")
+			c.queued(1)
+			time.Sleep(10 * time.Millisecond)
+			other := follower.pop("CLIENT UNBLOCK " + id + "\r\nRPUSH " + key + " job")
+			if unblocked, got := other.answer(), worker.answer(); unblocked != ":1" || got != "*-1" {
+				t.Fatalf("CLIENT UNBLOCK answers %q, and the worker gets %q", unblocked, got)
+			}
+		}
+	})
 }

@@ -141,7 +141,7 @@ func (a *alone) Write(ctx context.Context, db int, g *fsm.Group) ([]resp.Value, 
 	for _, r := range a.state.TakeRefusals() {
 		a.refused([]acl.Refusal{r.Refusal})
 	}
-	a.blocked.Tell(a.seq, a.state.TakeNotices())
+	a.blocked.Tell(a.seq, a.state.Now(), a.state.TakeNotices())
 	signals = a.state.TakeSignals()
 	return results[0].Replies, a.seq, nil
 }

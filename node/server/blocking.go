@@ -114,6 +114,7 @@ func (b *blocked) run() (v resp.Value, began time.Time, err error) {
 	b.s.Reader.Shed()
 	defer b.s.Block(&b.Wait)() // not earlier, or a client that sees it blocked could overtake it
 	defer b.withdraw()         // and no later, or one that sees it gone could push to it
+	defer func() { b.Served = !nullOf(v) && !v.IsError() }()
 	for {
 		next, err := b.sleep()
 		began = time.Now()

@@ -144,6 +144,13 @@ func (b *blocked) collect() resp.Value {
 
 func (b *blocked) accept(v resp.Value, index uint64) resp.Value {
 	s := b.s
+	if b.place.Stale() { // the node was frozen or cut off
+		_, _ = s.srv.opts.Backend.CatchUp(s.Ctx, true) // if it fails, the job may come twice
+	}
+	if b.place.Returned() {
+		b.abandon()
+		return resp.Nil
+	}
 	if fail := s.grants.Permit(b.Row, b.Args); fail.IsError() { // its user has changed meanwhile
 		b.abandon()
 		return fail

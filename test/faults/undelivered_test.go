@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -211,4 +212,28 @@ func elements(t *testing.T, c *redis.Client, pop, key string) string {
 		return err.Error()
 	}
 	return strings.Join(found, " ")
+}
+
+// A node that thaws does not deliver the jobs that the others have returned meanwhile. Its workers go on waiting.
+func TestThawedWaiters(t *testing.T) {
+	together(t)
+	c := cluster.Start(t, 3)
+	c.Leveled()
+	leader := c.Settled()
+	frozen := c.Others(leader)[0]
+	worker, producer := raw.Connect(t, frozen.Redis), raw.Connect(t, leader.Redis)
+	worker.Send([]string{"BLMOVE", "q", "taken", "LEFT", "LEFT", "0"})
+	c.Until("the worker waits", cluster.Patience, func(context.Context) bool {
+		return strings.Contains(producer.Do("INFO", "clients").Str, "\nblocked_clients:1")
+	})
+	frozen.Suspend()
+	producer.Do("RPUSH", "q", "returned")
+	if job := producer.Do("BLPOP", "q", "0"); len(job.Elems) != 2 {
+		t.Fatalf("another worker gets %v", job)
+	}
+	frozen.Signal(syscall.SIGCONT)
+	producer.Do("RPUSH", "q", "next")
+	if job := worker.Receive().Str; job != "next" {
+		t.Errorf("the worker gets %q", job)
+	}
 }

@@ -6,9 +6,10 @@ import (
 
 // A Notice tells a node what has become of one of its waiters. Unless it was served, the waiter should send its command again.
 type Notice struct {
-	Number uint64
-	Served bool
-	Reply  resp.Value
+	Number   uint64
+	Served   bool
+	Reply    resp.Value
+	Returned bool // what it was served has gone back to its key
 }
 
 // Tell puts a notice into the outbox, if the waiter is this node's.

@@ -67,6 +67,10 @@ type Data interface {
 type Place interface {
 	// Served returns the reply that the state has for the client, and the index of its entry. That is 0 if there is none yet.
 	Served() (reply resp.Value, index uint64)
+	// Stale reports whether that reply is so old that a later entry may have returned its element.
+	Stale() bool
+	// Returned reports whether this node has applied such an entry.
+	Returned() bool
 	// Watch follows each attempt that has found nothing. InState says that the client waits in the state. Otherwise it is
 	// woken when this node's own state has something for it.
 	Watch(inState bool)

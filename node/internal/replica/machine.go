@@ -230,7 +230,7 @@ func (m *machine) apply(index uint64, data []byte, e fsm.Entry, err error) (any,
 	m.publish(index > m.replayed)
 	m.publishActions(index, e, results)
 	if notices := m.state.TakeNotices(); notices != nil {
-		m.blocked.Tell(index, notices)
+		m.blocked.Tell(index, m.state.Now(), notices)
 	}
 	m.entries.Add(1)
 	m.applied.advance(index)

@@ -3,6 +3,7 @@ package waiting
 import (
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/resp"
@@ -32,6 +33,7 @@ type Place struct {
 
 	notice fsm.Notice // the one with its reply, if there was one
 	index  uint64     // of that entry
+	at     int64      // its time
 
 	watch *watch // nil until Watch
 }
@@ -52,8 +54,8 @@ func (cs *Clients) Len() int {
 	return len(cs.places)
 }
 
-// Tell passes on the notices of the entry at an index. It may be called with the state's lock.
-func (cs *Clients) Tell(index uint64, notices []fsm.Notice) {
+// Tell passes on the notices of the entry at an index and a time. It may be called with the state's lock.
+func (cs *Clients) Tell(index uint64, at int64, notices []fsm.Notice) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	for _, n := range notices {
@@ -62,7 +64,10 @@ func (cs *Clients) Tell(index uint64, notices []fsm.Notice) {
 			continue
 		}
 		if n.Served {
-			p.notice, p.index = n, index
+			p.notice, p.index, p.at = n, index, at
+		}
+		if n.Returned {
+			p.notice = n
 		}
 		p.wake()
 	}
@@ -92,6 +97,24 @@ func (p *Place) Served() (reply resp.Value, index uint64) {
 	p.of.mu.Lock()
 	defer p.of.mu.Unlock()
 	return p.notice.Reply, p.index
+}
+
+// freshFor is far less than the leader waits before it returns the elements of a silent node.
+const freshFor = time.Second
+
+// Stale reports whether the client was served so long ago that a later entry may have returned its element.
+func (p *Place) Stale() bool {
+	p.of.mu.Lock()
+	at := p.at
+	p.of.mu.Unlock()
+	return p.of.watchers.now()-at > freshFor.Milliseconds()
+}
+
+// Returned reports whether this node has applied such an entry.
+func (p *Place) Returned() bool {
+	p.of.mu.Lock()
+	defer p.of.mu.Unlock()
+	return p.notice.Returned
 }
 
 // Leave ends the listening and the watching.

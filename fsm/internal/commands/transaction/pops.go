@@ -149,12 +149,12 @@ func txDeliveredRuns(tx *exec.Tx, args [][]byte) resp.Value {
 }
 
 // txUndelivered returns the elements of pops whose clients never got the reply, and ends their waits.
-// Its reply is that of requeue.
+// Its reply is that of Requeue.
 func txUndelivered(tx *exec.Tx, args [][]byte) resp.Value {
 	for _, number := range args[1:] {
 		endWait(tx, number)
 	}
-	return requeue(tx, takePops(tx, numberedPops(tx, args[1:])))
+	return Requeue(tx, takePops(tx, numberedPops(tx, args[1:])))
 }
 
 // txLost returns the elements of all pops that an origin made up to a life. If it lives after
@@ -167,7 +167,10 @@ func txLost(tx *exec.Tx, args [][]byte) resp.Value {
 	dismiss(tx.Store(), o)
 	lost := takePops(tx, func(p *exec.Delivery) bool { return p.Origin.ID == o.ID && p.Origin.Life <= o.Life })
 	recallReplies(tx.Store(), o.ID, lost)
-	return requeue(tx, lost)
+	for i := range lost {
+		tx.Store().Tell(&exec.Waiter{Ticket: exec.Ticket{Origin: lost[i].Origin, Number: lost[i].ID}}, exec.Notice{Returned: true})
+	}
+	return Requeue(tx, lost)
 }
 
 // recallReplies replaces the kept replies to pops whose elements return.
@@ -187,13 +190,13 @@ func recallReplies(s *exec.Store, id uint64, lost []exec.Delivery) {
 	}
 }
 
-// requeue returns elements to the ends from which they came, the last ones first, so that
+// Requeue returns elements to the ends from which they came, the last ones first, so that
 // their order is what it was. The reply has how many returned, and how many could not, since
 // their key holds another type by now. Clients that wait get them as after a push. The work is
 // bounded by what is kept, and must not be refused: nobody would ask again.
 //
 // A key that has to be created again gets the deadline that it had. One that exists keeps its own.
-func requeue(tx *exec.Tx, back []exec.Delivery) resp.Value {
+func Requeue(tx *exec.Tx, back []exec.Delivery) resp.Value {
 	db, meter := tx.DB, tx.Meter
 	tx.Meter = cost.Unlimited()
 	defer func() { tx.DB, tx.Meter = db, meter }()

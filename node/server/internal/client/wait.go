@@ -38,10 +38,12 @@ type Wait struct {
 	Wake  chan struct{} // with room for one signal
 
 	Writing atomic.Bool // the command is on its way through the log, waits in the state, or has been served
+	Served  bool        // the wait has ended with data. The session sets it before it leaves
 
 	mu      sync.Mutex // guards what follows
 	reading bool       // the session reads from the connection, up to a deadline
 	next    Event
+	left    chan struct{} // is closed when the session leaves; nil unless somebody waits for that
 }
 
 // An Event wakes a blocked session. A higher one replaces a lower one.
@@ -61,6 +63,36 @@ func (c *Conn) Block(b *Wait) (leave func()) {
 	return func() {
 		c.all.Counts.Blocked.Add(-1)
 		c.Blocked.Store(nil)
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		if b.left != nil {
+			close(b.left)
+			b.left = nil
+		}
+	}
+}
+
+// unblockPatience is how long CLIENT UNBLOCK waits for the client to leave. Another node may be waiting for the answer.
+const unblockPatience = askTime * 3 / 4
+
+// unblock ends the wait, and reports whether that came before any data. Ending a wait in the state takes a log entry,
+// which a push may overtake.
+func (b *Wait) unblock(e Event) bool {
+	b.mu.Lock()
+	if b.left == nil {
+		b.left = make(chan struct{})
+	}
+	left := b.left
+	b.mu.Unlock()
+	if b.Conn.Blocked.Load() != b {
+		return false
+	}
+	b.Notify(e)
+	select {
+	case <-left:
+		return !b.Served
+	case <-time.After(unblockPatience):
+		return true
 	}
 }
 
@@ -157,8 +189,7 @@ func clientUnblock(c *Conn, args [][]byte) resp.Value {
 		return reply.NotInteger
 	}
 	if other := c.all.Find(id); other != nil {
-		if b := other.Blocked.Load(); b != nil && !b.Firm {
-			b.Notify(e)
+		if b := other.Blocked.Load(); b != nil && !b.Firm && b.unblock(e) {
 			return resp.Int(1)
 		}
 	}
