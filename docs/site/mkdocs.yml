@@ -40,6 +40,7 @@ markdown_extensions:
 nav:
   - Start:
       - README.md
+      - docs/how-it-works.md
       - docs/install.md
       - docs/kubernetes-start.md
       - docs/import.md
