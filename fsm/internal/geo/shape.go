@@ -26,6 +26,9 @@ func (s *Shape) reach() float64 {
 	return float64(r * s.Unit)
 }
 
+// surely is a factor that outweighs all rounding.
+const surely = 1 + 1e-9
+
 // surelyBeyond reports whether two points are so much farther apart than a distance that no rounding matters. So it
 // can use Go's trigonometry, which is much faster than that of package calc, but differs between processors.
 func surelyBeyond(p, q Point, meters float64) bool {
@@ -40,7 +43,7 @@ func surelyBeyond(p, q Point, meters float64) bool {
 func (s *Shape) Contains(p Point) (distance float64, ok bool) {
 	if !s.Box {
 		radius := float64(s.Radius * s.Unit)
-		if surelyBeyond(s.Center, p, radius) {
+		if latDistance(p.Lat, s.Center.Lat) > float64(radius*surely) || surelyBeyond(s.Center, p, radius) {
 			return 0, false
 		}
 		distance = s.Center.Distance(p)
