@@ -15,7 +15,7 @@
 #
 # deploy/image.sh needs none of these tools, and its output is reproducible.
 ARG PROGRAM=build
-ARG GO_VERSION=1.26.12
+ARG GO_VERSION=1.27.5
 
 FROM scratch AS prebuilt
 ARG TARGETARCH

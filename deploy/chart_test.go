@@ -12,12 +12,13 @@ import (
 	"strings"
 	"testing"
 
-	"helm.sh/helm/v3/pkg/chart"
-	"helm.sh/helm/v3/pkg/chart/loader"
-	"helm.sh/helm/v3/pkg/chartutil"
-	"helm.sh/helm/v3/pkg/engine"
-	"helm.sh/helm/v3/pkg/lint"
-	"helm.sh/helm/v3/pkg/lint/support"
+	"helm.sh/helm/v4/pkg/chart/common"
+	"helm.sh/helm/v4/pkg/chart/common/util"
+	chart "helm.sh/helm/v4/pkg/chart/v2"
+	"helm.sh/helm/v4/pkg/chart/v2/lint"
+	"helm.sh/helm/v4/pkg/chart/v2/lint/support"
+	"helm.sh/helm/v4/pkg/chart/v2/loader"
+	"helm.sh/helm/v4/pkg/engine"
 	"sigs.k8s.io/yaml"
 )
 
@@ -45,13 +46,13 @@ func render(t *testing.T, version, values string) (map[string]string, error) {
 		return renderWithBinary(t, version, values)
 	}
 	c := load(t)
-	kube, err := chartutil.ParseKubeVersion(version)
+	kube, err := common.ParseKubeVersion(version)
 	if err != nil {
 		t.Fatal(err)
 	}
-	caps := &chartutil.Capabilities{KubeVersion: *kube, APIVersions: chartutil.DefaultVersionSet}
-	options := chartutil.ReleaseOptions{Name: "trivet", Namespace: "queues", Revision: 1, IsInstall: true}
-	all, err := chartutil.ToRenderValues(c, v, options, caps)
+	caps := &common.Capabilities{KubeVersion: *kube, APIVersions: common.DefaultVersionSet}
+	options := common.ReleaseOptions{Name: "trivet", Namespace: "queues", Revision: 1, IsInstall: true}
+	all, err := util.ToRenderValues(c, v, options, caps)
 	if err != nil {
 		return nil, err
 	}
@@ -149,7 +150,7 @@ func TestLint(t *testing.T) {
 		if err := yaml.Unmarshal([]byte(values(t, name)), &v); err != nil {
 			t.Fatal(err)
 		}
-		for _, m := range lint.AllWithKubeVersion(chartDir, v, "queues", &chartutil.KubeVersion{Version: current, Major: "1", Minor: "34"}).Messages {
+		for _, m := range lint.RunAll(chartDir, v, "queues", lint.WithKubeVersion(&common.KubeVersion{Version: current, Major: "1", Minor: "34"})).Messages {
 			if m.Severity > support.InfoSev {
 				t.Errorf("%s: %v", name, m)
 			}

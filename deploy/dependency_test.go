@@ -3,9 +3,11 @@ package deploy
 import (
 	"testing"
 
-	"helm.sh/helm/v3/pkg/chart"
-	"helm.sh/helm/v3/pkg/chartutil"
-	"helm.sh/helm/v3/pkg/engine"
+	"helm.sh/helm/v4/pkg/chart/common"
+	"helm.sh/helm/v4/pkg/chart/common/util"
+	chart "helm.sh/helm/v4/pkg/chart/v2"
+	chartutil "helm.sh/helm/v4/pkg/chart/v2/util"
+	"helm.sh/helm/v4/pkg/engine"
 )
 
 // TestDependency has another chart depend on this one, with a condition.
@@ -20,7 +22,7 @@ func TestDependency(t *testing.T) {
 		if err := chartutil.ProcessDependencies(parent, values); err != nil {
 			t.Fatal(err)
 		}
-		all, err := chartutil.ToRenderValues(parent, values, chartutil.ReleaseOptions{Name: "shop", Namespace: "x", IsInstall: true}, chartutil.DefaultCapabilities)
+		all, err := util.ToRenderValues(parent, values, common.ReleaseOptions{Name: "shop", Namespace: "x", IsInstall: true}, common.DefaultCapabilities)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -5,8 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"helm.sh/helm/v3/pkg/chartutil"
-	"helm.sh/helm/v3/pkg/engine"
+	"helm.sh/helm/v4/pkg/chart/common"
+	"helm.sh/helm/v4/pkg/chart/common/util"
+	"helm.sh/helm/v4/pkg/engine"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -30,8 +31,8 @@ func (k kube) GetClientFor(apiVersion, kind string) (dynamic.NamespaceableResour
 func upgrade(t *testing.T, old map[string]any, values map[string]any) (map[string]string, error) {
 	t.Helper()
 	c := load(t)
-	v, err := chartutil.ToRenderValues(c, values,
-		chartutil.ReleaseOptions{Name: "trivet", Namespace: "queues", Revision: 2, IsUpgrade: true}, chartutil.DefaultCapabilities)
+	v, err := util.ToRenderValues(c, values,
+		common.ReleaseOptions{Name: "trivet", Namespace: "queues", Revision: 2, IsUpgrade: true}, common.DefaultCapabilities)
 	if err != nil {
 		t.Fatal(err)
 	}
