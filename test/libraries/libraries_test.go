@@ -21,7 +21,7 @@
 //
 // Each library has a directory with workers and producers as a user would write
 // them, and a file that pins the versions. What they need is installed from the
-// package registries into the user's cache directory: Python 3 with venv, Node
+// package registries into the user's cache directory: Python 3.15, Node.js 26
 // with npm, Go, and Debian's ruby-sidekiq, haproxy and redis-server must be there.
 // What is missing is a failure.
 package libraries
