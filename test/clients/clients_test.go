@@ -7,8 +7,8 @@
 // the leader, a follower that forwards, and the leader as a Sentinel client and
 // a Cluster client find it from a follower, with default settings and with redirection.
 //
-// It needs Debian's python3-venv, nodejs, npm, ruby-redis, default-jdk-headless,
-// maven, redis-server and redis-tools, and the indexes that pip, npm and Maven
+// It needs Python 3.15, Node.js 26, Java 25, Maven 3.10, Debian's ruby-redis,
+// redis-server and redis-tools, and the indexes that pip, npm and Maven
 // read; what is missing is a failure. Run
 //
 //	go test -tags clients ./test/clients

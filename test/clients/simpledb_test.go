@@ -16,7 +16,7 @@ import (
 // that has its client.
 func simpledb(t *testing.T) (nodes *cluster.Cluster, python string) {
 	t.Helper()
-	needs(t, "python3", "python3-venv")
+	needs(t, "python3", "Python 3.15")
 	dir := cached(t, "simpledb", []string{"simpledb.txt"}, func(dir string) {
 		run(t, "", "python3", "-m", "venv", filepath.Join(dir, "venv"))
 		run(t, "", filepath.Join(dir, "venv", "bin", "python"), "-m", "pip", "install", "--quiet",

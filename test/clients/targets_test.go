@@ -108,6 +108,6 @@ func empty(t *testing.T, addr string) {
 func needs(t *testing.T, name, packages string) {
 	t.Helper()
 	if _, err := exec.LookPath(name); err != nil {
-		t.Fatalf("this test needs %s; on Debian: apt-get install %s", name, packages)
+		t.Fatalf("this test needs %s; install %s", name, packages)
 	}
 }

@@ -29,7 +29,7 @@ func python(t *testing.T, tour string, names []string) {
 
 // withRedisPy returns a Python that has what requirements.txt names.
 func withRedisPy(t *testing.T) string {
-	needs(t, "python3", "python3-venv")
+	needs(t, "python3", "Python 3.15")
 	dir := cached(t, "python", []string{"requirements.txt"}, func(dir string) {
 		run(t, "", "python3", "-m", "venv", filepath.Join(dir, "venv"))
 		run(t, "", filepath.Join(dir, "venv", "bin", "python"), "-m", "pip", "install", "--quiet",
@@ -53,8 +53,8 @@ func node(t *testing.T, tour string) {
 
 // withIoredis returns the environment in which Node finds the packages of node/package.json.
 func withIoredis(t *testing.T) []string {
-	needs(t, "node", "nodejs (20 or newer)")
-	needs(t, "npm", "npm")
+	needs(t, "node", "Node.js 26")
+	needs(t, "npm", "Node.js 26")
 	dir := cached(t, "node", []string{"node/package.json", "node/package-lock.json"}, func(dir string) {
 		copyTo(t, dir, "node/package.json", "node/package-lock.json")
 		run(t, "", "npm", "ci", "--prefix", dir, "--no-audit", "--no-fund", "--ignore-scripts")
@@ -84,16 +84,16 @@ func TestLettuce(t *testing.T) { java(t, "LettuceTour") }
 
 func java(t *testing.T, class string) {
 	for _, name := range []string{"java", "javac", "mvn"} {
-		needs(t, name, "default-jdk-headless maven")
+		needs(t, name, "Java 25 and Maven 3.10")
 	}
 	lib := cached(t, "java", []string{"java/pom.xml"}, func(dir string) {
-		run(t, "", "mvn", "-q", "-B", "-f", "java/pom.xml", "dependency:copy-dependencies", "-DoutputDirectory="+dir)
+		run(t, "", "mvn", "-q", "-B", "-f", "java/pom.xml", "enforcer:enforce", "dependency:copy-dependencies", "-DoutputDirectory="+dir)
 	})
 	classes := t.TempDir()
-	run(t, "", "javac", "-encoding", "UTF-8", "-d", classes, "-cp", filepath.Join(lib, "*"), "java/Check.java", "java/"+class+".java")
+	run(t, "", "javac", "--release", "25", "-d", classes, "-cp", filepath.Join(lib, "*"), "java/Check.java", "java/"+class+".java")
 	path := classes + string(os.PathListSeparator) + filepath.Join(lib, "*")
 	tours(t, all, both, func(t *testing.T, at target, protocol int) {
-		program(t, "", nil, "java", append([]string{"-Dfile.encoding=UTF-8", "-cp", path, class}, at.args(protocol)...)...)
+		program(t, "", nil, "java", append([]string{"-cp", path, class}, at.args(protocol)...)...)
 	})
 }
 

@@ -247,13 +247,13 @@ func laravelDriver(t *testing.T) ([]string, []string) {
 	return []string{"php", "-d", "memory_limit=-1", absolute(t, "laravel/backlog.php")}, []string{"REDIS_CLIENT=phpredis"}
 }
 
-// redissonDriver needs a JDK and Maven.
+// redissonDriver needs Java 25 and Maven 3.10.
 func redissonDriver(t *testing.T) ([]string, []string) {
 	pom, classes := absolute(t, "redisson/pom.xml"), t.TempDir()
 	jars := filepath.Join(cached(t, "redisson", []string{pom}, func(dir string) {
-		command(t, dir, "mvn", "-q", "-B", "-f", pom, "dependency:copy-dependencies", "-DoutputDirectory="+dir)
+		command(t, dir, "mvn", "-q", "-B", "-f", pom, "enforcer:enforce", "dependency:copy-dependencies", "-DoutputDirectory="+dir)
 	}), "*")
-	command(t, "redisson", "javac", "-d", classes, "-cp", jars, "Backlog.java")
+	command(t, "redisson", "javac", "--release", "25", "-d", classes, "-cp", jars, "Backlog.java")
 	// Without the optimizing compiler, which would compete with the servers for CPU.
 	return []string{"java", "-XX:TieredStopAtLevel=1", "-cp", classes + ":" + jars, "Backlog"}, nil
 }
