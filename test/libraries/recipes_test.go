@@ -88,8 +88,7 @@ var airflow = library{
 	produce: script, holds: celery.holds, loses: celery.loses, twice: celery.twice, resend: celery.resend, slow: celery.slow,
 }
 
-// n8n has a main process, which answers webhooks, and PostgreSQL beside its workers. Its
-// package.json replaces xlsx: the version that n8n asks for is not on the npm registry.
+// n8n has a main process, which answers webhooks, and PostgreSQL beside its workers.
 var n8n = library{
 	name: "n8n", modes: []string{url, through}, install: database(site(node("n8n"))),
 	servers: func(tools toolset) [][]string {

@@ -7,4 +7,4 @@ set -e
 touch "$AIRFLOW_HOME/migrated"
 "$1" dag-processor &
 "$1" scheduler &
-exec "$1" api-server --port "$PORT" --workers 1
+exec "$1" api-server --host 127.0.0.1 --port "$PORT" --workers 1

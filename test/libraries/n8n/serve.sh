@@ -3,6 +3,7 @@
 set -e
 . "${0%/*}/env.sh"
 . "${0%/*}/../common/postgres.sh"
-"$1" import:workflow --activeState=fromJson --input="${0%/*}/workflow.json"
+"$1" import:workflow --input="${0%/*}/workflow.json"
+"$1" publish:workflow --id=work
 touch migrated
 exec "$1" start
