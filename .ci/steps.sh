@@ -26,8 +26,6 @@ need() { # COMMAND PACKAGE...
 
 # need_redis installs Debian's Redis, for tests and benchmarks that work with any version.
 need_redis() { need 'command -v redis-server && command -v redis-cli' redis-server redis-tools; }
-need_python() { need 'python3 -c "import venv, ensurepip"' python3-venv; }
-need_node() { need 'command -v npm' nodejs npm; }
 need_ext4() { need 'command -v mkfs.ext4' e2fsprogs; }
 
 # need_conda installs a package from conda-forge in a directory, unless its binary is there.
@@ -39,6 +37,40 @@ need_conda() { # DIRECTORY BINARY PACKAGE VARIABLE-TO-SET-INSTEAD
 		return 1
 	}
 	"$conda" create -y -q -p "$1" --override-channels -c conda-forge "$3"
+}
+
+# need_language puts a package from conda-forge first in PATH, unless a command shows that PATH has
+# that version or a later one. Debian's are too old.
+need_language() { # COMMAND BINARY PACKAGE
+	if bash -c "$1" >/dev/null 2>&1; then return; fi
+	local dir=${XDG_CACHE_HOME:-$HOME/.cache}/trivet-${3/=/-}
+	mkdir -p "${dir%/*}"
+	# The lock is for steps that run at the same time.
+	{ flock 9 && need_conda "$dir" "$2" "$3" "PATH to include $3"; } 9>"$dir.lock" || return
+	export PATH=$dir/bin:$PATH
+}
+
+need_python() {
+	local version
+	version=$(<.python-version)
+	need_language "python3 -c 'import ensurepip, sys; sys.exit(sys.version_info < (${version/./, }))'" python3 "python=$version"
+}
+
+need_node() { need_language 'command -v npm && node -e "process.exit(+(parseInt(process.versions.node) < 26))"' node nodejs=26; }
+
+# need_java is for Java and Maven. conda-forge lacks Maven 3.10, so its older Maven fetches that.
+need_java() {
+	local version=3.10.3 cache=${XDG_CACHE_HOME:-$HOME/.cache}
+	need_language 'javac --release 25 --version' javac openjdk=25
+	unset JAVA_HOME # Maven would prefer it to the Java in PATH
+	if mvn --version 2>/dev/null | grep -E 'Apache Maven (3\.[1-9][0-9]|[4-9])\.' >/dev/null; then return; fi
+	if [ ! -x "$cache/trivet-maven/apache-maven-$version/bin/mvn" ]; then
+		need_language 'command -v mvn' mvn maven=3
+		mvn -q -B org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy \
+			-Dartifact="org.apache.maven:apache-maven:$version:tar.gz:bin" -DoutputDirectory="$cache/trivet-maven"
+		tar -C "$cache/trivet-maven" -xf "$cache/trivet-maven/apache-maven-$version-bin.tar.gz"
+	fi
+	export PATH=$cache/trivet-maven/apache-maven-$version/bin:$PATH
 }
 
 # need_reference sets REDIS_SERVER to the Redis that trivet is compared with, unless it is set.
