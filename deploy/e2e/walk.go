@@ -133,7 +133,7 @@ func prepareFirstSteps(ctx context.Context, s *suite) error {
 	if err != nil {
 		return err
 	}
-	for _, name := range []string{"docker.io/library/python:3.13-slim", "docker.io/library/node:24-slim"} {
+	for _, name := range []string{"docker.io/library/python:3.15-slim", "docker.io/library/node:26-slim"} {
 		if err := s.kit.pack(ctx, name, languages); err != nil {
 			return err
 		}
