@@ -113,22 +113,6 @@ package_of() { find_tests "$1" | cut -d ' ' -f 1; }
 # commit_seed differs from one commit to the next, and is the same when a run is repeated.
 commit_seed() { echo $((16#$(git rev-parse HEAD | cut -c 1-8))); }
 
-# race runs tests under the race detector. In Go 1.26 the detector itself can crash if two threads
-# fire timers of one synctest bubble at once (https://go.dev/issue/78156). Give packages on virtual
-# time -cpu 1, which rules that out. Others are run again that way if nothing else went wrong.
-race() {
-	local log status=0
-	log=$(mktemp)
-	gotest -race "$@" 2>&1 | tee "$log" || status=$?
-	if grep -q '^ThreadSanitizer: CHECK failed' "$log" && ! grep -qE '^ *--- FAIL|DATA RACE|^panic' "$log"; then
-		echo "the race detector has crashed; running these tests again on one thread" >&2
-		status=0
-		gotest -race -cpu 1 "$@" || status=$?
-	fi
-	rm "$log"
-	return "$status"
-}
-
 # libraries runs queue libraries briefly, and kills the leader once under each.
 libraries() { # NAMES WAY
 	gotest -v -tags libraries ./test/libraries -run "TestLibraries/^($1)\$/^$2\$" -args -jobs 200 -kills 1

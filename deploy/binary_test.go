@@ -13,9 +13,8 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// Helm 4's libraries cannot share a module with Helm 3's, which need older Kubernetes libraries. Tests
-// that give the chart a cluster to look at, or a parent chart, always use Helm 3's.
-var helmBinary = flag.String("helm", "", "render and lint with this helm binary, such as Helm 4's, instead of Helm 3's libraries")
+// Tests that give the chart a cluster to look at, or a parent chart, always use Helm 4's libraries.
+var helmBinary = flag.String("helm", "", "render and lint with this helm binary, such as Helm 3's, instead of Helm 4's libraries")
 
 // collectTemplate gathers the output of all templates in one object. `helm template` itself would
 // reorder the documents and leave out the notes.
