@@ -274,7 +274,7 @@ func (s *State) applyGroups(a *applying, b *Batch) (replies []resp.Value, err er
 		}
 		tx.DB, tx.WorkLimit, tx.Skip, tx.Woken, tx.Admitted = head.db, head.workLimit, false, false, false
 		tx.Permit = head.Permit
-		tx.Terms = exec.Terms{Waits: head.waits, Brief: head.brief, Single: head.atomic || n <= 2} // with TX|WOKEN or TX|WAIT
+		tx.Terms = exec.Terms{Waits: head.waits, Brief: head.brief, NoPops: head.noPops, Single: head.atomic || n <= 2} // with TX|WOKEN or TX|WAIT
 		if more := int(min(n, uint64(len(d.b)))); more > cap(replies)-len(replies) {
 			replies = slices.Grow(replies, max(more, likelyCommands(len(replies), len(b.Body)-len(d.b), len(d.b))))
 		}

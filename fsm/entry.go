@@ -159,6 +159,8 @@ type Group struct {
 	// Waits has a request postponed while too many pops are unconfirmed for its own to be kept. Brief has one
 	// postponed if the group's replies would exceed 64 KiB. See Postponed. They need level 5.
 	Waits, Brief bool
+	// NoPops has a request postponed if it would make a numbered pop. It needs level 6.
+	NoPops bool
 	// MayRead lets the node answer the group as a read if it would change nothing. It is not encoded.
 	MayRead bool
 	// Rides says that the group is in no hurry, and may wait a moment for a batch that others
@@ -184,6 +186,7 @@ const (
 	briefGroup     = 0x08
 	neighbourGroup = 0x10
 	holdGroup      = 0x20
+	noPopsGroup    = 0x40
 )
 
 // Len returns the number of commands.
@@ -258,7 +261,7 @@ const MaxGroupHeader = 2 + binary.MaxVarintLen64
 func (g *Group) Append(dst []byte, db int) []byte {
 	head := byte(db) | flag(g.Atomic, atomicGroup) | flag(g.Worker, workerGroup)
 	more := flag(g.Reserve, reserveGroup) | flag(g.Starts, startGroup) | flag(g.Waits, waitGroup) | flag(g.Brief, briefGroup) |
-		flag(g.Neighbour, neighbourGroup) | flag(g.Holds, holdGroup)
+		flag(g.Neighbour, neighbourGroup) | flag(g.Holds, holdGroup) | flag(g.NoPops, noPopsGroup)
 	head |= flag(more != 0, moreFlags)
 	if g.WorkLimit > 0 {
 		dst = binary.AppendUvarint(append(dst, head|limitedGroup), uint64(g.WorkLimit))
@@ -286,6 +289,7 @@ type groupHeader struct {
 	atomic    bool
 	waits     bool
 	brief     bool
+	noPops    bool
 	workLimit int
 }
 
@@ -306,6 +310,7 @@ func (d *decoder) group(at uint64) (h groupHeader, commands uint64) {
 		h.Reserve, h.Starts, head = more&reserveGroup != 0, more&startGroup != 0, head&^moreFlags
 		h.waits, h.brief, h.Neighbour = more&waitGroup != 0, more&briefGroup != 0, more&neighbourGroup != 0
 		h.Holds = more&holdGroup != 0 && level.Permits.On(at)
+		h.noPops = more&noPopsGroup != 0 && level.Drains.On(at)
 	}
 	if commands = d.uvarint(); head >= Databases {
 		d.fail()

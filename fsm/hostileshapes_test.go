@@ -119,6 +119,7 @@ ACL|DELUSER DELUSER {u}*
 TX|POP $r LPOP list:$r $n
 TX|POP $r ZPOPMIN sorted-set:$r $n
 TX|UNDELIVERED {$r}*
+TX|BROKEOFF 1 {$r}*
 TX|DELIVERED {$r}*
 TX|DELIVEREDRUNS {$r $r}*
 TX|AS u EVAL return(redis.call('GET',KEYS[1])) 1 key:2

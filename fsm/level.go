@@ -17,6 +17,7 @@ var (
 	FeatureEarlyCommits   = level.EarlyCommits
 	FeaturePipelines      = level.Pipelines
 	FeatureWaiters        = level.Waiters
+	FeatureDrains         = level.Drains
 	FeatureDryRuns        = level.DryRuns
 	FeaturePermits        = level.Permits
 	FeatureShortages      = level.Shortages

@@ -44,6 +44,7 @@ var silent = map[string]string{
 	"TX|POP":           "its command tells",
 	"TX|DELIVEREDRUNS": "it changes no key",
 	"TX|DELIVERED":     "it changes no key",
+	"TX|BROKEOFF":      "it tells of a push, like TX|UNDELIVERED",
 	"TX|UNDELIVERED":   "it tells of a push, see TestUndelivered",
 	"TX|LOST":          "the same",
 	"TX|ADMIT":         "it changes nothing",

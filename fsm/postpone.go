@@ -8,7 +8,7 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-// A Postponement says what a request needs that was undone because of Group.Waits or Group.Brief.
+// A Postponement says what a request needs that was undone because of Group.Waits, Group.Brief or Group.NoPops.
 type Postponement = exec.Postponement
 
 // Postponed reports whether a reply is a Postponement, and returns it. The rest of its group has the same reply.
@@ -45,7 +45,7 @@ func endsGroup(tx *Tx, replies []resp.Value) bool {
 		return true
 	}
 	_, postponed := Postponed(v)
-	return postponed && (tx.Terms.Waits || tx.Terms.Brief)
+	return postponed && tx.Terms.Any()
 }
 
 // postponeRest skips the n commands that follow a postponed one, so that they keep their order.

@@ -26,6 +26,7 @@ type section struct {
 
 // Marks are part of the snapshot format and never change.
 const (
+	markStrikes    = 194
 	markWaiters    = 196
 	markSetback    = 198
 	markFeed       = 201
@@ -101,6 +102,9 @@ var sections = [...]section{
 		func(e *value.Encoder, f *Frozen) { f.fields.Setback.Encode(e) }, func(d *value.Decoder, s *State) { s.store.Setback.Decode(d, s.store.Level) }},
 	// n(v) { origin(8) life(4) number(v) db(1) command(s) flags(1) [key of its turn(s)] }: the oldest first
 	{markWaiters, func(f *Frozen) bool { return len(f.waiters) > 0 }, encodeWaiters, decodeWaiters},
+	// n(v) { hash(8) count(v) at(8) }
+	{markStrikes, func(f *Frozen) bool { return len(f.fields.Strikes) > 0 },
+		func(e *value.Encoder, f *Frozen) { f.fields.Strikes.Encode(e) }, func(d *value.Decoder, s *State) { s.store.Strikes.Decode(d, s.store.Level) }},
 }
 
 // librarySection returns the section with the libraries that were loaded with the globals of Redis 8.8, or

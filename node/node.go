@@ -128,7 +128,16 @@ func (n *Node) Serves() bool { return n.site.ready() }
 // flushTimeout is how long a node that closes waits for an OpenTelemetry collector.
 const flushTimeout = time.Second
 
-// Close stops the node gracefully. It transfers the leadership, finishes what clients have asked
+const (
+	// drainTime is how long a node that closes waits for schedulers to put their jobs back.
+	drainTime = 15 * time.Second
+	// finishTime is how long it may then take to finish the requests in flight.
+	finishTime = 10 * time.Second
+	// CloseTime is how long Close may need.
+	CloseTime = drainTime + finishTime
+)
+
+// Close stops the node gracefully. It transfers the leadership, drains, finishes what clients have asked
 // for, and stops. The node stays a member of the cluster. When ctx ends Close no longer waits for
 // clients.
 func (n *Node) Close(ctx context.Context) error {
@@ -138,6 +147,11 @@ func (n *Node) Close(ctx context.Context) error {
 	if n.group.StepDown(ctx) && n.cfg.Labels != nil {
 		task.Sleep(ctx, rerouteTime) // clients that are still routed here are served
 	}
+	draining, stop := context.WithTimeout(ctx, drainTime)
+	defer stop()
+	n.front.Drain(draining)
+	ctx, stop = context.WithTimeout(ctx, finishTime)
+	defer stop()
 	err := n.front.Shutdown(ctx)
 	flush, cancel := context.WithTimeout(ctx, flushTimeout)
 	defer cancel()

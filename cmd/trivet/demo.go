@@ -13,7 +13,7 @@ import (
 )
 
 func demoCommand() *cobra.Command {
-	cfg := demo.Config{StopTimeout: drainTime + 5*time.Second}
+	cfg := demo.Config{StopTimeout: node.CloseTime + 5*time.Second}
 	modes := []string{node.Auto, node.Redirect, node.Forward}
 	cmd := &cobra.Command{
 		Use:   "demo",

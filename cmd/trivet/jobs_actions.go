@@ -56,7 +56,7 @@ func retryCommand() *cobra.Command {
 	f := &actionFlags{queueFlags: queueFlags{state: string(queues.Failed)}}
 	return selectionCommand(f, queues.Retry, &cobra.Command{
 		Use: "retry QUEUE [ID...]", Short: "Retry failed jobs",
-		Long:    "Put failed jobs back into their queue." + selectionHelp,
+		Long:    "Put failed jobs back into their queue. The jobs in KEY:dead go back to KEY." + selectionHelp,
 		Example: "  trivet retry bull:mail 41 42\n  trivet retry bull:mail --search timeout",
 	})
 }
@@ -188,6 +188,9 @@ func (f *actionFlags) act(cmd *cobra.Command, args []string, r queues.Request) e
 		return change.Refuse(err)
 	}
 	defer s.Close()
+	if r.Action == queues.Retry && slices.Contains(q.Actions[queues.Waiting], queues.Retry) {
+		r.State = queues.Waiting
+	}
 	options := f.options()
 	action := jobs.Action{Queue: q, Request: r, DryRun: options.DryRun, Out: options.Out, Err: options.Err, Terminal: display.IsTerminal(os.Stdin)}
 	if !f.yes && !options.DryRun {
@@ -201,7 +204,7 @@ func (f *actionFlags) act(cmd *cobra.Command, args []string, r queues.Request) e
 			}
 			action.Request.To = &to
 		}
-		if r.Action == queues.Retry && q.Library == "celery" && !cmd.Flags().Changed("db") {
+		if r.Action == queues.Retry && r.State == queues.Failed && q.Library == "celery" && !cmd.Flags().Changed("db") {
 			if dbs, err := s.Namesakes(ctx, q); err != nil {
 				return nil, err
 			} else if len(dbs) > 0 {

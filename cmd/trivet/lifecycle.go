@@ -14,9 +14,6 @@ import (
 	"github.com/trivetdb/trivet/node/memory"
 )
 
-// drainTime is how long a stopping node may take to finish the requests in flight.
-const drainTime = 10 * time.Second
-
 // killTime is how long a node may take to stop after a fatal error.
 const killTime = 5 * time.Second
 
@@ -60,12 +57,12 @@ func serve(ctx context.Context, cfg node.Config) error {
 		return err
 	}
 	process.NotifySystemd(daemon.SdNotifyStopping, cfg.Log)
-	drain, cancel := context.WithTimeout(context.Background(), drainTime)
+	closing, cancel := context.WithTimeout(context.Background(), node.CloseTime)
 	defer cancel()
-	err := n.Close(drain)
+	err := n.Close(closing)
 	if errors.Is(err, context.DeadlineExceeded) {
 		// The stop itself succeeded, and the clients can retry on other nodes.
-		cfg.Log.Warn("disconnected clients that were still waiting for a reply", "after", drainTime)
+		cfg.Log.Warn("disconnected clients that were still waiting for a reply")
 		return nil
 	}
 	return err

@@ -33,8 +33,9 @@ func serveCommand() *cobra.Command {
 		Use:   "serve",
 		Short: "Run a node",
 		Long: `Run a node until it receives SIGTERM or Ctrl-C. On shutdown, the node transfers
-leadership if it is the leader, and finishes the requests in flight. Its data
-stays on disk.
+leadership if it is the leader, hands out no more jobs, lets schedulers put back
+those that they hold, and finishes the requests in flight. That takes at most
+25 seconds. Its data stays on disk.
 
 Every flag can also be set with an environment variable (TRIVET_ON_FOLLOWER for
 --on-follower) or in the --config file ("on-follower: forward"). Flags override

@@ -679,3 +679,20 @@ tests:
               summary: Prometheus does not log in to trivet, so it gets no metrics of queues
               description: No alert about a queue can fire. Give the scraper a user and a password.
               runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetscrapernotloggedin
+
+  - name: a job is set aside
+    interval: 1m
+    input_series:
+      - {series: 'trivet_dead_elements_total{job="t",instance="a"}', values: '0x10 1x100'}
+      - {series: 'trivet_dead_elements_total{job="t",instance="b"}', values: '0x111'}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: TrivetJobSetAside, exp_alerts: []}
+      - eval_time: 15m
+        alertname: TrivetJobSetAside
+        exp_alerts:
+          - exp_labels: {severity: warning, job: t, instance: a}
+            exp_annotations:
+              summary: a has set a job aside that workers kept failing to receive
+              description: It is probably too large for them. "trivet queues" lists it in a queue whose name ends with ":dead".
+              runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetjobsetaside
+      - {eval_time: 80m, alertname: TrivetJobSetAside, exp_alerts: []}

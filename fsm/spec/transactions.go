@@ -22,6 +22,8 @@ var transactionsRows = []Row{
 		Usage: "first last [first last ...]", Summary: "Forget the pops with these runs of numbers, whose replies were delivered."},
 	{Name: "TX|UNDELIVERED", Arity: -2, Flags: Write | Internal | Alias, Feature: level.TrackedPops, Memory: Builds, Role: Measured, Propagation: Indirect, Group: Transactions, Since: "7.2.0",
 		Summary: "Return the elements of pops to their keys, since the clients never got the reply."},
+	{Name: "TX|BROKEOFF", Arity: -3, Flags: Write | Internal | Alias, Feature: level.DeliveryLimit, Memory: Builds, Role: Measured, Propagation: Indirect, Group: Transactions, Since: "8.8.0",
+		Usage: "limit number [number ...]", Summary: "Return the elements of pops whose client has failed to receive them, and set the largest aside if that has happened too often."},
 	{Name: "TX|LOST", Arity: 3, Flags: Write | Internal | Alias, Feature: level.TrackedPops, Memory: Builds, Role: Measured, Propagation: Indirect, Group: Transactions, Since: "7.2.0",
 		Summary: "Return the elements of all pops that a node's clients may not have got: the node is lost, or was started again."},
 	{Name: "TX|ATOMIC", Arity: 2, Flags: Write | Internal | Alias, Feature: level.Pipelines, Memory: Builds, Role: Measured, Propagation: Indirect, Group: Transactions, Since: "8.8.0",

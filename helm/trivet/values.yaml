@@ -314,7 +314,7 @@ securityContext:
 
 # -- Seconds that a terminating pod keeps serving while the Services drop it. Needs Kubernetes 1.30 if rollout.maxWaitSeconds has no effect
 preStopSleepSeconds: 5
-# -- Seconds allowed for shutdown: the preStop sleep, leadership transfer, and up to 10 s for pending requests
+# -- Seconds allowed for shutdown: the preStop sleep, leadership transfer, and up to 25 s for schedulers and pending requests
 terminationGracePeriodSeconds: 60
 # -- Seconds that a pod must be ready before the next one is updated
 minReadySeconds: 5

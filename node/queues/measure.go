@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/trivetdb/trivet/node/queues/internal/libraries/plain"
 	"github.com/trivetdb/trivet/node/queues/internal/message"
 	"github.com/trivetdb/trivet/node/queues/internal/model"
 	"github.com/trivetdb/trivet/node/queues/internal/place"
@@ -135,6 +136,9 @@ func offerActions(q *Queue) {
 		actions := slices.Clone(l.Actions[state])
 		if state == Waiting && q.Whole() {
 			actions = []Action{Delete, Move}
+		}
+		if state == Waiting && plain.HoldsDead(q) {
+			actions = append(actions, Retry)
 		}
 		if len(actions) > 0 {
 			q.Actions[state] = actions

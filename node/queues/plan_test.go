@@ -107,6 +107,17 @@ func testLeases(s server) {
 	s.act("idle", all(queues.Retry, queues.Failed), 1)
 }
 
+// What the server has set aside goes back to its key as it is, whatever its library.
+func testSetAside(s server) {
+	s.run("LPUSH mail next", "LPUSH mail:dead large", "LPUSH huey.redis.app:dead task")
+	for _, key := range []string{"mail", "huey.redis.app"} {
+		s.act(key+":dead", all(queues.Retry, queues.Waiting), 1)
+		s.equal(s.run("EXISTS "+key+":dead"), 0)
+	}
+	s.equal(s.run("LRANGE mail 0 -1"), "[large next]")
+	s.equal(s.run("LRANGE huey.redis.app 0 -1"), "[task]")
+}
+
 // Neither a small plan, which keeps its jobs, nor a large one, which looks for them again, touches
 // jobs that have failed since the count, even at an earlier time or for a second time.
 func testOnlyCounted(s server) {

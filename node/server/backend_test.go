@@ -86,6 +86,15 @@ func (a *alone) set(change func()) {
 }
 
 func (a *alone) Write(ctx context.Context, db int, g *fsm.Group) ([]resp.Value, uint64, error) {
+	replies, index, err := a.writeEntry(ctx, db, g)
+	if err != nil || g.Yields || len(replies) == g.Len() {
+		return replies, index, err
+	}
+	rest, index, err := a.Write(ctx, db, g.From(len(replies))) // the entry was full
+	return slices.Concat(replies, rest), index, err
+}
+
+func (a *alone) writeEntry(ctx context.Context, db int, g *fsm.Group) ([]resp.Value, uint64, error) {
 	a.mu.Lock()
 	hold := a.hold
 	a.mu.Unlock()

@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"errors"
+	"net"
 	"slices"
 	"strings"
 	"time"
@@ -44,6 +45,10 @@ func (s *session) block(r *command.Row, args [][]byte, typed []bool) (v resp.Val
 	s.feeds.ShowMonitors(r, args)
 	began = time.Now()
 	w, fail := r.Command.Handler.Wait(args)
+	if r.TakesJob && s.srv.drain.on.Load() && !fail.IsError() {
+		s.End.Linger = true
+		return resp.Nil, began, errors.Join(s.submit(), net.ErrClosed)
+	}
 	held := r.TakesJob && s.srv.admission.HoldsJobs()
 	if fail.IsError() || held || r.Flags&spec.Read != 0 {
 		if err := s.submit(); err != nil || fail.IsError() {
@@ -114,7 +119,11 @@ func (b *blocked) run() (v resp.Value, began time.Time, err error) {
 	b.s.Reader.Shed()
 	defer b.s.Block(&b.Wait)() // not earlier, or a client that sees it blocked could overtake it
 	defer b.withdraw()         // and no later, or one that sees it gone could push to it
-	defer func() { b.Served = !nullOf(v) && !v.IsError() }()
+	defer func() {
+		if b.Served = !nullOf(v) && !v.IsError(); len(b.s.popped) > 0 {
+			b.s.Out.RequireAck() // its machine may have gone while it waited
+		}
+	}()
 	for {
 		next, err := b.sleep()
 		began = time.Now()

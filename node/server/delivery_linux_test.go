@@ -205,8 +205,8 @@ func TestRepliesToGoneClientsReturn(t *testing.T) {
 	})
 }
 
-// A worker that waits is served by a push, and resets its connection at once.
-func TestWokenWorkerResets(t *testing.T) {
+// A worker that waits is served by a push, and closes its connection at once. Only a reset could bring the job back.
+func TestWokenWorkerCloses(t *testing.T) {
 	t.Parallel()
 	onPaths(t, allPaths, Options{}, func(t *testing.T, w *workplace) {
 		k := w.connect()
@@ -214,7 +214,7 @@ func TestWokenWorkerResets(t *testing.T) {
 		w.awaitBlocked(1)
 		w.admin.send("LPUSH jobs a\r\n")
 		k.expect("*2\r\n$4\r\njobs\r\n$1\r\na\r\n")
-		k.reset()
+		k.Close()
 		w.admin.expect(":1\r\n")
 		if w.awaitOutcome(k); w.elements("jobs") != "" {
 			t.Error("the job is in the list again")

@@ -17,7 +17,7 @@ func (s *Server) newReporter() *info.Reporter {
 		Spooled: s.opts.Spool.Bytes,
 		Backend: o.Backend, Counts: &s.counts, Settings: &s.settings, Hub: &s.Hub, Tracked: &s.Tracked, ACLLog: &s.aclLog, Usage: s.usage.Budget,
 		Version: o.Version, RunID: o.RunID, RedisAddr: o.RedisAddr, ClassicAddr: o.ClassicAddr, Redirect: o.Redirect, Views: o.Views,
-		RedisVersion: o.RedisVersion, Clients: s.conns, MaxClients: s.maxClients, Returned: s.pops.Returned,
+		RedisVersion: o.RedisVersion, Clients: s.conns, MaxClients: s.maxClients, Returned: s.pops.Returned, Dead: s.pops.Dead,
 		HoldsJobs: s.admission.HoldsJobs,
 	})
 }

@@ -78,8 +78,17 @@ func (s *session) brings(p numbered, v *resp.Value) (taken int) {
 		s.popped = append(s.popped, p.number)
 		size, _ := v.Weight(0)
 		s.writes.batch.last += size
+		s.srv.drain.handedOut(jobsIn(v))
 	}
 	return taken
+}
+
+// jobsIn returns about how many elements the reply to a pop has.
+func jobsIn(v *resp.Value) int {
+	if n := len(v.Elems); n > 0 {
+		return max(n, len(v.Elems[n-1].Elems)) // LMPOP has them behind the key
+	}
+	return 1
 }
 
 // lose has what was popped return: the replies cannot be sent.

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"errors"
 	"io"
 
 	"github.com/trivetdb/trivet/node/internal/stats"
@@ -70,16 +71,24 @@ func (s *session) queueReply(v resp.Value) (int, error) {
 		s.srv.pops.Decide(true, popped...) // the client wants no reply
 		return 0, nil
 	}
-	n, err := s.output(v)
-	if s.popped = popped[:0]; err != nil {
-		s.srv.pops.Decide(false, popped...)
-		return 0, err
-	}
 	if len(popped) > 0 {
+		s.Out.BeginMarked()
+	}
+	n, err := s.output(v)
+	switch s.popped = popped[:0]; {
+	case len(popped) == 0:
+	case err == errOutputLimit:
+		s.srv.pops.Fail(popped)
+	case err != nil: // they fail with the others of this connection, which keeps their order
+		s.Out.GiveUp()
+		s.srv.pops.Watch(s.Out, popped)
+	default:
 		s.writes.batch.add(s, popped)
 	}
-	return n, nil
+	return n, err
 }
+
+var errOutputLimit = errors.New("the reply exceeds the client's limit")
 
 // output hands a reply to the connection, and returns how many bytes wait to be sent.
 func (s *session) output(v resp.Value) (int, error) {
@@ -90,7 +99,7 @@ func (s *session) output(v resp.Value) (int, error) {
 	streamed := size > netio.MaxUnread
 	if s.exceedsOutputLimit(size, streamed) {
 		s.EndFor(counters.EndedByReplies)
-		return 0, io.ErrClosedPipe
+		return 0, errOutputLimit
 	}
 	s.srv.opts.Views.Pace(size)
 	if len(s.popped) > 0 {

@@ -35,6 +35,7 @@ const (
 type replyTurn struct {
 	pops      bool // they have numbered pops, or are a transaction that returns data
 	onlyTakes bool // they would remove data that nobody receives, if their client has left
+	alone     bool // they are one request
 	firm      bool // they cannot be postponed
 	parked    bool // their pipeline counts among the parkedPops
 
@@ -48,6 +49,10 @@ type replyTurn struct {
 // await waits for the turn, and sets the terms on which the group is sent. So many of its requests may have large
 // replies. The error ends the session.
 func (t *replyTurn) await(s *session, g *fsm.Group, fetching int) error {
+	if g.NoPops && t.postponed {
+		s.writes.batch.abort(s)
+		return net.ErrClosed
+	}
 	g.Waits, g.Brief = false, false
 	var err error
 	if t.needs.Classes != 0 {
@@ -67,6 +72,8 @@ func (t *replyTurn) await(s *session, g *fsm.Group, fetching int) error {
 	}
 	// A pipeline that has begun goes on: its pops are confirmed together, so it could wait for itself.
 	g.Waits = t.pops && t.negotiable(s) && t.retries < maxRetries && (!s.writes.batch.open || t.parked || t.needs.Classes != 0)
+	// Other writes in the pipeline would be left unanswered, or be repeated with it.
+	g.NoPops = s.srv.drain.on.Load() && t.pops && !t.firm && (t.alone || t.onlyTakes) && fsm.FeatureDrains.On(s.srv.opts.Backend.Level())
 	return nil
 }
 
@@ -159,7 +166,7 @@ func (t *replyTurn) accept(g *fsm.Group, requests int, replies []resp.Value) []r
 	if ran {
 		t.postponed, t.needs = false, fsm.Postponement{}
 	}
-	for n := len(replies); (g.Waits || g.Brief) && n > 0 && replies[n-1].Kind == resp.Error; n-- {
+	for n := len(replies); (g.Waits || g.Brief || g.NoPops) && n > 0 && replies[n-1].Kind == resp.Error; n-- {
 		needs, ok := fsm.Postponed(replies[n-1])
 		if !ok {
 			break

@@ -29,7 +29,7 @@ func TestSlowWorkersLoseNothing(t *testing.T) {
 			f := startInMemory(t, Options{ClientMemory: 1 << 30}) // as if each were at a node of its own
 			var slow []*wire
 			for i := range jobs {
-				f.write("RPUSH", "q", large)
+				f.write("RPUSH", "q", fmt.Sprint(i, large)) // equal ones would share a count of failures
 				slow = append(slow, f.patientClient())
 				go io.WriteString(slow[i], form.text)
 				synctest.Wait()

@@ -122,6 +122,7 @@ type Server struct {
 
 	usage  *clientmem.Pool
 	parked parkedPops
+	drain  drain
 	counts counters.Totals
 	info   *info.Reporter
 	flows  stats.Flows
@@ -218,6 +219,10 @@ func (s *Server) accept(conn net.Conn, classic bool) {
 		s.usage.Rejected(s.maxClients())
 	}
 }
+
+// Drain comes before Shutdown. From now on a client that asks for a job is disconnected instead. It returns once
+// the clients are done with the jobs that they have to put back, or ctx ends.
+func (s *Server) Drain(ctx context.Context) { s.drain.run(ctx, s.conns) }
 
 // Shutdown stops accepting, and closes each connection once everything that was read from
 // it is answered. An idle connection is closed between two commands; a busy one together

@@ -139,7 +139,7 @@ func (s *session) release() {
 	}
 	s.memory.Close()
 	s.Out.Settle(func() bool { return s.Ctx.Err() != nil || s.Ending() })
-	s.srv.pops.End(s.Out)
+	s.srv.pops.End(s.Out, !s.Ending() && s.Out.BrokeOff())
 	s.Close()
 }
 

@@ -223,7 +223,7 @@ func (s *session) submit() error {
 	group.Yields, group.MayRead = true, w.pop == nil && !s.feeds.Tracking.On
 	w.sent = submission{s: s, w: &w.pipeline, whole: group, rest: group}
 	w.sent.turn = replyTurn{
-		pops: w.tracked, onlyTakes: len(w.fetching) > 0 && !w.outlasts,
+		pops: w.tracked, onlyTakes: len(w.fetching) > 0 && !w.outlasts, alone: len(w.rows) == 1,
 		firm: s.feeds.Tracking.On && len(w.rows) > 1, // see submission.run
 	}
 	for w.sent.answered < len(w.rows) {

@@ -106,7 +106,7 @@ func (tx *Tx) Screen(c *Command, args [][]byte) (why any) {
 // Judge returns a limits.Rejection if the request that has just run is refused for lack of memory or disk space,
 // else nil. What nodes do for themselves, such as returning pops, may begin a shortage of any size.
 func (tx *Tx) Judge(byNode bool) (why any) {
-	if (tx.Terms.Waits || tx.Terms.Brief) && !byNode {
+	if tx.Terms.Any() && !byNode {
 		if why = tx.Terms.judge(tx.st, tx.Replied); why != nil {
 			return why
 		}

@@ -29,14 +29,17 @@ const (
 
 // Terms are those of the running group.
 type Terms struct {
-	Waits, Brief bool // see fsm.Group
-	Single       bool // it is no pipeline
+	Waits, Brief, NoPops bool // see fsm.Group
+	Single               bool // it is no pipeline
 
 	replied int         // by its requests so far
 	earlier int         // bytes of replies to the batch, when the running request began
 	before  Unconfirmed // when the running request began
 	pops    int         // how many they were
 }
+
+// Any reports whether the group has terms.
+func (t *Terms) Any() bool { return t.Waits || t.Brief || t.NoPops }
 
 // Unconfirmed counts the bytes of Deliveries.
 type Unconfirmed struct {
@@ -65,7 +68,7 @@ func (u *Unconfirmed) Full(pops int, s *Store) (full cost.ClassSet) {
 }
 
 func (t *Terms) begin(all *Deliveries, earlier int) {
-	if t.earlier = earlier; t.Waits {
+	if t.earlier = earlier; t.Waits || t.NoPops {
 		t.before, t.pops = all.Unconfirmed, len(all.List)
 	}
 }
@@ -73,6 +76,9 @@ func (t *Terms) begin(all *Deliveries, earlier int) {
 // judge returns a limits.Rejection if the request, whose replies have so many bytes, has to wait.
 func (t *Terms) judge(s *Store, replied int) (why any) {
 	p := Postponement{Bytes: replied}
+	if t.NoPops && len(s.Deliveries.List) > t.pops {
+		return p.rejection()
+	}
 	if t.Waits && s.Deliveries.Bytes != t.before.Bytes {
 		p.Classes = t.obstacles(s)
 		// A pipeline that has begun goes on, unless it is in its class's reserve.

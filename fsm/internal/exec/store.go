@@ -46,6 +46,7 @@ type Replicated struct {
 	Loading    *Restore     // a state that is being loaded; nil for none
 	Large      []LargeWrite // in the order in which they began
 	Deliveries Deliveries   // pops that may not have been delivered
+	Strikes    Strikes
 	Shortage   limits.Shortage
 	Transit    limits.Transit
 	Allowance  limits.Allowance

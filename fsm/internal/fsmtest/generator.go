@@ -166,6 +166,7 @@ var Tails = map[string][][]string{
 	"TX|POP":               {{"1", "LPOP", "list:0"}, {"2", "RPOP", "list:1", "3"}, {"3", "BLPOP", "list:2", "list:0", "0"}, {"4", "ZPOPMAX", "sorted-set:0", "2"}, {"1", "BZMPOP", "0", "1", "sorted-set:1", "MIN"}},
 	"TX|DELIVEREDRUNS":     {{"1", "1"}, {"2", "4"}},
 	"TX|DELIVERED":         {{"1"}, {"2", "3"}},
+	"TX|BROKEOFF":          {{"1", "1"}, {"2", "1", "2", "3", "4"}, {"1", "3", "4"}},
 	"TX|UNDELIVERED":       {{"1"}, {"1", "2", "3", "4"}, {"3", "4"}},
 	"TX|LOST":              {{fmt.Sprint(Origin.ID), fmt.Sprint(Origin.Life)}, {"7", "1"}},
 	"SCRIPT|SHOW":          {{"SHOW", lua.Sum(GeneratedScripts[0])}, {"SHOW", lua.Sum(GeneratedScripts[1])}, {"SHOW", lua.Sum(GeneratedScripts[2])}},

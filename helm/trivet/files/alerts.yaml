@@ -203,6 +203,13 @@ groups:
           summary: "{{ $labels.library }}'s queue {{ $labels.queue }} is at {{ $value | humanizePercentage }} of its limit"
           description: At the limit, its producers get the error QUEUEFULL. Stop a runaway producer, add workers, or raise the limit.
           runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetqueuenearlimit
+      - alert: TrivetJobSetAside
+        expr: increase(trivet_dead_elements_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has set a job aside that workers kept failing to receive"
+          description: It is probably too large for them. "trivet queues" lists it in a queue whose name ends with ":dead".
+          runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetjobsetaside
       - alert: TrivetNeverBackedUp
         expr: max by (namespace, job) (max_over_time(trivet_never_backed_up[15m])) == 1
         for: 25h

@@ -139,7 +139,7 @@ func (p *proposer) runLarge(actor *backend.Actor, w *largeWrite, id string) (ref
 	}
 	for len(w.replies) < g.Len() {
 		run := internalCommand("LARGE|RUN", []string{id, strconv.Itoa(len(w.replies)), how})
-		run.WorkLimit, run.Waits, run.Brief = g.WorkLimit, g.Waits, g.Brief
+		run.WorkLimit, run.Waits, run.Brief, run.NoPops = g.WorkLimit, g.Waits, g.Brief, g.NoPops
 		run.Worker, run.Reserve, run.Holds = g.Worker, g.Reserve, g.Holds
 		v, at, err := p.submitOne(actor, w.db, run)
 		switch w.index = at; {

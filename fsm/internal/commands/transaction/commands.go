@@ -12,6 +12,7 @@ var Commands = exec.Family{
 	"TX|DELIVERED":     {Run: txDelivered},
 	"TX|DELIVEREDRUNS": {Run: txDeliveredRuns},
 	"TX|UNDELIVERED":   {Run: txUndelivered},
+	"TX|BROKEOFF":      {Run: txBrokeOff},
 	"TX|LOST":          {Run: txLost},
 	"TX|ATOMIC":        {Run: misplaced},
 	"TX|WAIT":          {Run: misplaced},

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/trivetdb/trivet/node/queues/internal/libraries/plain"
 	"github.com/trivetdb/trivet/node/queues/internal/message"
 	"github.com/trivetdb/trivet/node/queues/internal/model"
 	"github.com/trivetdb/trivet/node/queues/internal/place"
@@ -56,6 +57,9 @@ type execution struct {
 
 func newPlan(q model.Queue, r model.Request) *Plan {
 	p := &Plan{Draft: model.Draft{Queue: &q, Request: r, Place: slices.Clone(q.Places[r.State]), Requeue: q.Lib.Requeue}}
+	if revives(&q, r) {
+		p.Requeue = plain.Revive
+	}
 	if q.Shares(r.State) {
 		p.Place = slices.Clone(q.Shared[r.State])
 	}

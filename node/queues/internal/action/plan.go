@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/trivetdb/trivet/node/queues/internal/libraries/plain"
 	"github.com/trivetdb/trivet/node/queues/internal/message"
 	"github.com/trivetdb/trivet/node/queues/internal/model"
 	"github.com/trivetdb/trivet/node/queues/internal/place"
@@ -117,6 +118,11 @@ func notFound(q *model.Queue, r model.Request, names []string) error {
 	return message.Errorf(message.ErrNotFound, "%s has no %s job %s%s", message.Printable(q.Name), r.State, message.SomeOf(list), hint)
 }
 
+// revives reports whether a request brings back jobs that the server has set aside. Their library has no part in that.
+func revives(q *model.Queue, r model.Request) bool {
+	return r.Action == model.Retry && r.State == model.Waiting && plain.HoldsDead(q)
+}
+
 // maxNamed limits the refs and IDs of a request.
 const maxNamed = 10_000
 
@@ -127,7 +133,7 @@ func allows(q *model.Queue, r model.Request) error {
 	switch {
 	case verbs[r.Action] == "":
 		return message.Errorf(message.ErrInvalid, "action %q: use retry, delete, run, move, pause or resume", r.Action)
-	case r.Action == model.Retry && q.Lib != nil && q.Lib.NoRetry != "":
+	case r.Action == model.Retry && !revives(q, r) && q.Lib != nil && q.Lib.NoRetry != "":
 		return message.Errorf(message.ErrUnsupported, "%s", q.Lib.NoRetry)
 	case q.ReadOnly != "" && !always:
 		return message.Errorf(message.ErrUnsupported, "%s", q.ReadOnly)

@@ -19,6 +19,12 @@ import (
 // reviews returns those that the request needs.
 func (x *execution) reviews(c *wire.Client) (all []model.Review, err error) {
 	q, r := x.Queue, x.Request
+	if revives(q, r) && r.NewData != "" {
+		return nil, message.Errorf(message.ErrUnsupported, "a job that was set aside can only be retried as it is")
+	}
+	if revives(q, r) {
+		return nil, nil
+	}
 	if q.Shares(r.State) {
 		all = append(all, reviewOwnJobs(q, r))
 	}

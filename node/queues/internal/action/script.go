@@ -50,7 +50,10 @@ func (x *execution) evaluate(c *wire.Client, jobs []place.Element) ([]outcome, e
 		to = r.To.Key
 	}
 	part := q.Lib.Script
-	if !q.Lib.IDs {
+	switch {
+	case revives(q, r):
+		part = plainLua
+	case !q.Lib.IDs:
 		part = plainLua + part
 	}
 	script, mode := preludeLua+part+mainLua, "act"

@@ -27,6 +27,8 @@ const (
 	paceEach = 20 * time.Microsecond
 	// maxNumbers bounds what one command tells the state. It is more than a batch pops.
 	maxNumbers = 20_000
+	// Limit is how often clients may fail to receive an element before it is set aside.
+	Limit = 5
 )
 
 // A Config is what a Tracker needs of its server.
@@ -51,6 +53,7 @@ type Tracker struct {
 	Config
 	last     atomic.Uint64 // number given to a pop
 	returned atomic.Uint64 // elements
+	dead     atomic.Uint64 // likewise
 	// newest is among the outputs, so the rest of its pipeline needs no lock. Whoever may remove one clears it
 	// first, and then sees all marks that relied on it.
 	newest atomic.Pointer[Output]
@@ -59,6 +62,7 @@ type Tracker struct {
 	outputs map[Output]struct{} // with marked replies
 	arrived []uint64            // numbers that the state does not know of yet
 	missing []uint64            // the same
+	broken  [][]uint64          // the same, by client; see Fail
 	after   []func()            // see AfterReturns
 	wake    chan struct{}
 	// telling lets one group go at a time, so that Settle waits for what Run tells.
@@ -76,6 +80,9 @@ func (t *Tracker) Number() uint64 { return t.last.Add(1) }
 // Returned returns how many elements have returned to their keys, since their replies did not
 // reach the clients of this node.
 func (t *Tracker) Returned() uint64 { return t.returned.Load() }
+
+// Dead returns how many elements were set aside when a client of this node failed to receive them.
+func (t *Tracker) Dead() uint64 { return t.dead.Load() }
 
 // Watch marks the last reply of an output, which answers the pops with these numbers.
 func (t *Tracker) Watch(o Output, numbers []uint64) {
@@ -108,9 +115,29 @@ func (t *Tracker) Decide(delivered bool, numbers ...uint64) {
 	task.Signal(t.wake)
 }
 
+// Fail says that a client cannot receive some pops, which counts toward the Limit.
+func (t *Tracker) Fail(numbers []uint64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.fail(numbers, true)
+}
+
+// fail needs the lock.
+func (t *Tracker) fail(numbers []uint64, brokeOff bool) {
+	if brokeOff && len(numbers) > 0 && len(numbers) <= maxNumbers && t.knows(brokenOff) {
+		t.broken = append(t.broken, slices.Clone(numbers))
+	} else {
+		t.missing = append(t.missing, numbers...)
+	}
+	task.Signal(t.wake)
+}
+
+// knows reports whether the cluster has a command.
+func (t *Tracker) knows(c *fsm.Command) bool { return t.Level != nil && c.Feature.On(t.Level()) }
+
 // End is called when a connection has ended, and the output knows for good what has arrived. The
-// other replies count as undelivered.
-func (t *Tracker) End(o Output) {
+// other replies count as undelivered, and as with Fail if the client has broken off.
+func (t *Tracker) End(o Output, brokeOff bool) {
 	if !o.Marked() {
 		return
 	}
@@ -118,9 +145,8 @@ func (t *Tracker) End(o Output) {
 	defer t.mu.Unlock()
 	t.newest.Store(nil)
 	t.arrived = append(t.arrived, o.Arrived()...)
-	t.missing = append(t.missing, o.Missing()...)
+	t.fail(o.Missing(), brokeOff)
 	delete(t.outputs, o)
-	task.Signal(t.wake)
 }
 
 // AfterReturns calls f once the state has taken back all pops that are known to be undelivered. F must not block.
@@ -135,7 +161,7 @@ func (t *Tracker) AfterReturns(f func()) {
 func (t *Tracker) callAfter() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if len(t.missing) > 0 {
+	if len(t.missing)+len(t.broken) > 0 {
 		return
 	}
 	for _, f := range t.after {
@@ -156,7 +182,7 @@ func (t *Tracker) look() bool {
 			delete(t.outputs, o)
 		}
 	}
-	return len(t.outputs)+len(t.arrived)+len(t.missing)+len(t.after) > 0
+	return len(t.outputs)+len(t.arrived)+len(t.missing)+len(t.broken)+len(t.after) > 0
 }
 
 // Run tells the state of pops until ctx ends.
@@ -202,12 +228,17 @@ func (t *Tracker) tell(ctx context.Context) bool {
 	defer t.telling.Unlock()
 	defer t.callAfter()
 	t.mu.Lock()
-	arrived, missing := cut(&t.arrived), cut(&t.missing)
+	arrived, missing, broken := cut(&t.arrived), cut(&t.missing), t.broken
+	t.broken = nil
 	t.mu.Unlock()
 	// Delivered pops are in no hurry, and go with a batch that others begin.
-	g := fsm.Group{Rides: len(missing) == 0}
+	g := fsm.Group{Rides: len(missing)+len(broken) == 0}
 	add(&g, "TX|UNDELIVERED", missing) // first, since it also has replies that arrive, but are likely to be discarded
-	if t.Level != nil && deliveredRuns.Feature.On(t.Level()) {
+	for _, numbers := range broken {
+		add(&g, brokenOff.Name, numbers, []byte(strconv.Itoa(Limit)))
+	}
+	returns := g.Len()
+	if t.knows(deliveredRuns) {
 		add(&g, deliveredRuns.Name, runsOf(arrived))
 	} else {
 		add(&g, "TX|DELIVERED", arrived)
@@ -219,18 +250,21 @@ func (t *Tracker) tell(ctx context.Context) bool {
 	if err != nil {
 		t.Decide(true, arrived...)
 		t.Decide(false, missing...)
+		for _, numbers := range broken {
+			t.Fail(numbers)
+		}
 		return false
 	}
-	if len(missing) > 0 {
-		t.Report(replies[0])
+	for _, v := range replies[:returns] {
+		t.Report(v)
 	}
 	return true
 }
 
 // Report counts and logs what the state says of elements that were to return: the reply to
-// TX|UNDELIVERED or TX|LOST.
+// TX|UNDELIVERED, TX|BROKEOFF or TX|LOST.
 func (t *Tracker) Report(v resp.Value) {
-	if len(v.Elems) != 2 {
+	if len(v.Elems) < 2 {
 		t.Log.Error("cannot return undelivered pops to their keys, so those elements may be lost", "err", v.Str)
 		return
 	}
@@ -241,6 +275,11 @@ func (t *Tracker) Report(v resp.Value) {
 	}
 	if refused > 0 {
 		t.Log.Warn("cannot return undelivered pops, because their keys have changed type; those elements are lost", "elements", refused)
+	}
+	if len(v.Elems) == 4 {
+		t.dead.Add(1)
+		t.Log.Warn("set a job aside that workers keep failing to receive, probably because it is too large for them; see docs/jobs.md",
+			"failures", Limit, "db", v.Elems[2].Int, "key", v.Elems[3].Str)
 	}
 }
 
@@ -254,7 +293,7 @@ func cut(numbers *[]uint64) []uint64 {
 	return first
 }
 
-var deliveredRuns = fsm.Lookup("TX|DELIVEREDRUNS")
+var deliveredRuns, brokenOff = fsm.Lookup("TX|DELIVEREDRUNS"), fsm.Lookup("TX|BROKEOFF")
 
 // runsOf returns the first and last of each run of consecutive numbers, in ascending order.
 func runsOf(numbers []uint64) (ends []uint64) {
@@ -277,12 +316,13 @@ func runsOf(numbers []uint64) (ends []uint64) {
 	return ends
 }
 
-func add(g *fsm.Group, name string, numbers []uint64) {
+// add appends a command with some arguments and then the numbers, if there are any.
+func add(g *fsm.Group, name string, numbers []uint64, first ...[]byte) {
 	if len(numbers) == 0 {
 		return
 	}
 	slices.Sort(numbers) // else each node would
-	args := make([][]byte, 1, 1+len(numbers))
+	args := append(make([][]byte, 1, 1+len(first)+len(numbers)), first...)
 	digits := make([]byte, 0, 10*len(numbers))
 	for _, n := range numbers {
 		digits = strconv.AppendUint(digits[len(digits):], n, 10)

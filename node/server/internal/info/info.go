@@ -104,6 +104,7 @@ func writeStats(r *report) {
 	r.line("expired_subkeys", r.Counts.ExpiredFields.Since(r.status.ExpiredFields))
 	r.line("expired_keys", r.Counts.ExpiredKeys.Since(r.status.ExpiredKeys))
 	r.line("returned_elements", r.Returned())
+	r.line("dead_elements", r.Dead())
 	r.line("pops_in_transit", r.status.PopsInTransit)
 	r.line("evicted_keys", r.Counts.EvictedKeys.Since(r.status.EvictedKeys))
 	r.line("evicted_clients", r.Counts.Ended[counters.EndedByMemory].Load())

@@ -55,6 +55,9 @@ func (s *Reporter) Register(reg prometheus.Registerer) {
 	reg.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{
 		Name: "trivet_returned_elements_total", Help: "Popped elements returned to their keys because the reply was not delivered.",
 	}, func() float64 { return float64(s.Returned()) }))
+	reg.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{
+		Name: "trivet_dead_elements_total", Help: "Popped elements moved to KEY:dead because workers kept failing to receive them.",
+	}, func() float64 { return float64(s.Dead()) }))
 	counter("trivet_rejected_connections_total", "Connections rejected at the client limit.", nil, &s.Counts.Rejected)
 	counter("trivet_missed_subscribers_total", "Subscribers disconnected because the node installed a snapshot and missed messages.", nil, &s.Counts.Missed)
 	counter("trivet_throttled_requests_total", "Requests refused because requests like them keep ending at a limit.", nil, &s.Counts.Throttled)

@@ -35,6 +35,7 @@ type Sources struct {
 	MaxClients func() int
 	Clients    *client.Registry
 	Returned   func() uint64 // popped elements that were not delivered
+	Dead       func() uint64 // those that were set aside
 	HoldsJobs  func() bool   // blocking pops wait for space
 }
 

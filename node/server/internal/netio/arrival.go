@@ -16,6 +16,9 @@ type arrival struct {
 	kernel   sendQueue
 	pipeline pipeline
 
+	begun  atomic.Int64 // offset of the sendQueue before the first reply that is watched; see BrokeOff
+	strict bool         // for the next mark
+
 	kept     int      // bytes that count until their replies have arrived; see Keep
 	unmarked int      // those among them that belong to the next mark
 	taken    progress // of the kernel's offset, while a written reply has not arrived
@@ -28,6 +31,7 @@ type mark struct {
 	end    int64
 	kept   int  // bytes
 	more   bool // of its pipeline follow
+	strict bool // see RequireAck
 }
 
 const (
@@ -53,15 +57,36 @@ func (o *Output) Keeps() bool {
 	return o.kept > 0
 }
 
+// RequireAck says that the reply that is marked next has not arrived if a reset comes instead of its acknowledgment.
+// Other replies then count as read by a client that closes with a reset.
+func (o *Output) RequireAck() { o.strict = true }
+
+// BeginMarked comes before a reply that is to be marked.
+func (o *Output) BeginMarked() {
+	if !o.Marked() {
+		o.begun.Store(o.kernel.written())
+	}
+}
+
+// BrokeOff reports whether the client's machine has received a part of the watched replies, but not all. So the
+// client was alive, unlike one whose machine had gone. Call it after Settle.
+func (o *Output) BrokeOff() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	acked := o.kernel.acknowledged()
+	return acked > o.begun.Load() && o.received(acked) < len(o.marks)
+}
+
 // Mark watches the reply that was added last, under some numbers.
 func (o *Output) Mark(numbers []uint64) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	end := o.end()
 	for _, n := range numbers {
-		o.marks = append(o.marks, mark{n, end, o.unmarked, o.pipeline.open})
+		o.marks = append(o.marks, mark{n, end, o.unmarked, o.pipeline.open, o.strict})
 		o.unmarked = 0
 	}
+	o.strict = false
 	if !o.some.Load() { // a store costs far more
 		o.some.Store(true)
 	}
@@ -117,6 +142,7 @@ func (o *Output) Arrived() (numbers []uint64) {
 	}
 	if n > 0 {
 		o.taken = progress{}
+		o.begun.Store(o.marks[n-1].end)
 	} else {
 		o.taken.stalled(got)
 	}
@@ -138,12 +164,12 @@ func (o *Output) Arrived() (numbers []uint64) {
 // does not read gets Timeout, or a second once hurry returns true.
 func (o *Output) Settle(hurry func() bool) {
 	defer o.kernel.release()
-	end := o.stopWriting()
+	end, strict := o.stopWriting()
 	if end == 0 || o.kernel.update() >= end {
 		return
 	}
 	o.CloseWrite() // the client need not wait for the outcome
-	o.kernel.settle(end, func() time.Duration {
+	o.kernel.settle(end, strict, func() time.Duration {
 		if hurry() {
 			return ackTimeout
 		}
@@ -152,8 +178,8 @@ func (o *Output) Settle(hurry func() bool) {
 }
 
 // stopWriting drops what is still to be written if there are marks. It returns the end of the last
-// marked reply that was written, or 0.
-func (o *Output) stopWriting() int64 {
+// marked reply that was written, or 0, and whether any of them requires an acknowledgment.
+func (o *Output) stopWriting() (end int64, strict bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.pipeline.ended = true
@@ -169,9 +195,9 @@ func (o *Output) stopWriting() int64 {
 		o.fail() // or the relay could still send them
 	}
 	if o.written == 0 {
-		return 0
+		return 0, false
 	}
-	return o.marks[o.written-1].end
+	return o.marks[o.written-1].end, slices.ContainsFunc(o.marks[:o.written], func(m mark) bool { return m.strict })
 }
 
 // Missing ends the watch, and returns the numbers of the replies that have not arrived.

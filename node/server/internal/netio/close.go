@@ -38,6 +38,8 @@ func (o *Output) CloseWrite() {
 func (o *Output) Close() {
 	if o.Marked() {
 		o.kernel.keep()
+	} else {
+		o.kernel.update() // for BrokeOff, if a long reply is under way
 	}
 	o.kernel.conn.Close()
 }

@@ -34,6 +34,7 @@ type sendQueue struct {
 	tcp      *tcpSocket // nil for a connection that is not a tcpConn
 	spare    *os.File   // keeps the socket open after conn is closed; may be nil
 	arrived  int64      // offset up to which bytes count as delivered
+	acked    int64      // and up to which they surely are
 	progress progress   // of arrived; see silent
 	released bool
 }
@@ -82,6 +83,13 @@ func (q *sendQueue) update() int64 {
 	return q.arrived
 }
 
+// acknowledged returns the offset up to which the client's kernel had acknowledged when it was last asked.
+func (q *sendQueue) acknowledged() int64 {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.acked
+}
+
 // poll advances arrived, and returns the number of unacknowledged bytes. It reports false if the
 // connection is closed on this side. It needs the lock.
 func (q *sendQueue) poll() (unacked int, open bool) {
@@ -103,7 +111,8 @@ func (q *sendQueue) poll() (unacked int, open bool) {
 			q.untracked(err)
 		}
 	}
-	q.arrived = max(q.arrived, written-int64(unacked))
+	q.acked = max(q.acked, written-int64(unacked))
+	q.arrived = max(q.arrived, q.acked)
 	return unacked, true
 }
 
@@ -170,16 +179,16 @@ func (q *sendQueue) keep() {
 
 // settle waits until each byte before end has arrived or never will, and leaves the boundary in
 // arrived. Nothing more may be written. A client that is there but does not read gets as long as
-// patience returns.
-func (q *sendQueue) settle(end int64, patience func() time.Duration) {
+// patience returns. With strict, what is unacknowledged at a reset has not arrived.
+func (q *sendQueue) settle(end int64, strict bool, patience func() time.Duration) {
 	var moved progress
-	for pause := time.Millisecond; !q.settled(end, &moved, patience()); pause = min(2*pause, 16*time.Millisecond) {
+	for pause := time.Millisecond; !q.settled(end, strict, &moved, patience()); pause = min(2*pause, 16*time.Millisecond) {
 		time.Sleep(pause)
 	}
 }
 
 // settled is one step of settle. DESIGN.md in package server explains the evidence.
-func (q *sendQueue) settled(end int64, moved *progress, patience time.Duration) bool {
+func (q *sendQueue) settled(end int64, strict bool, moved *progress, patience time.Duration) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.tcp == nil {
@@ -197,7 +206,7 @@ func (q *sendQueue) settled(end int64, moved *progress, patience time.Duration) 
 		return true
 	case state.ended:
 		// A reset acknowledges nothing, so by itself it says nothing about bytes in flight.
-		if !state.timedOut && !q.tcp.gotFIN() {
+		if !strict && !state.timedOut && !q.tcp.gotFIN() {
 			q.arrived = q.written() - int64(unsent)
 		}
 		return true

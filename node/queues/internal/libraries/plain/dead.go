@@ -1,0 +1,22 @@
+package plain
+
+import (
+	"strings"
+
+	"github.com/trivetdb/trivet/node/queues/internal/model"
+	"github.com/trivetdb/trivet/node/queues/internal/place"
+)
+
+// HoldsDead reports whether a queue's jobs are the dead ones of another key. The server sets jobs of any library aside
+// there, so they are listed as a queue of their own, in which they wait to be retried.
+func HoldsDead(q *model.Queue) bool {
+	return q.Whole() && q.Lib != Stream && len(q.Key) > len(DeadSuffix) && strings.HasSuffix(q.Key, DeadSuffix)
+}
+
+// Revive returns where such a job goes when it is retried: back to that key, unchanged.
+func Revive(q *model.Queue, e place.Element) (to model.Push, refusal string) {
+	if e.Holder != place.FromFront && e.Holder != place.FromBack {
+		return to, "it is not in a list"
+	}
+	return model.Push{Key: strings.TrimSuffix(q.Key, DeadSuffix), Command: "LPUSH"}, ""
+}
