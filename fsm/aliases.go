@@ -133,6 +133,12 @@ type Signal = exec.Signal
 // jobs.
 type Flow = exec.Flow
 
+// An End is one of a list, or neither.
+type End = exec.End
+
+// The ends.
+const Left, Right = exec.Left, exec.Right
+
 // A Panic is a bug of trivet that ended a command without effect.
 type Panic = exec.Panic
 

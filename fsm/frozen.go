@@ -75,10 +75,10 @@ func (f *Frozen) Feed() Feed { return f.fields.Feed }
 // Link returns the link as it was when the view was taken.
 func (f *Frozen) Link() Link { return f.fields.Link }
 
-// Detach removes the link, the feed, the setback, the waiters, the failed deliveries and the record of the archive from a view that is to leave the cluster, as a backup does. They
+// Detach removes the link, the feed, the setback, the waiters, the failed deliveries, the pauses and the record of the archive from a view that is to leave the cluster, as a backup does. They
 // mean nothing elsewhere, and the link has a password.
 func (f *Frozen) Detach() {
 	f.waiters, f.fields.Strikes = nil, nil
 	f.fields.Link, f.fields.Feed, f.fields.Setback = Link{}, Feed{}, Setback{}
-	f.fields.Settings = settings.With(f.fields.Settings, [][]byte{[]byte(Archived), []byte(settings.Unset), []byte(ArchiveGap), []byte(settings.Unset)})
+	f.fields.Settings = settings.ForBackup(f.fields.Settings)
 }

@@ -210,7 +210,7 @@ func replaceData(s *exec.Store, from *State) {
 	if level.KeyLayouts.On(s.Level) {
 		from.store.Settings = settings.KeepLayouts(s.Settings, from.store.Settings)
 	}
-	s.Settings, s.Users, s.Transit = settings.KeepArchive(s.Settings, from.store.Settings), from.store.Users, limits.Transit{}
+	s.Settings, s.Users, s.Transit = settings.KeepOwn(s.Settings, from.store.Settings), from.store.Users, limits.Transit{}
 	s.Keys.Replace(&from.store.Keys)
 	for db := range s.Keys.DBs {
 		s.AddSignal(Signal{DB: db, All: true})

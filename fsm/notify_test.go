@@ -72,6 +72,8 @@ var silent = map[string]string{
 	"LARGE|PART":              "nothing is seen of it yet",
 	"LARGE|RUN":               "what it runs tells",
 	"QUEUE|DONE":              "the job is in no key",
+	"QUEUE|PAUSE":             "it changes no key",
+	"QUEUE|RESUME":            "it changes no key",
 	"QUEUE|EXTEND":            "the job is in no key",
 	"QUEUE|BACK":              "leases have other names here, see TestJobsAreHeardOf",
 }

@@ -59,6 +59,14 @@ func TestWaiters(t *testing.T) {
 			{"RPUSH q x y; LLEN q", "0; 1 gets q x; 2 gets q y"},
 			{"TX|UNWAIT 2", "0"}, {"TX|UNWAIT 3", "1"}, {"RPUSH q z; LLEN q", "1"},
 		},
+		"a pause": {
+			{"1 TAKE BLPOP q other 0; 2 TAKE BZPOPMIN z 0; QUEUE|PAUSE PAUSE q z", "OK"},
+			{"RPUSH q x; ZADD z 1 m; 3 TAKE BLPOP q 0", "nil"},
+			{"RPUSH other y", "1; 1 gets other y"},
+			{"QUEUE|RESUME RESUME q; LLEN q", "0; 3 gets q x"},
+			{"FLUSHDB; ZADD z 1 n", "1"},
+			{"QUEUE|RESUME RESUME z; ZCARD z", "0; 2 gets z n"},
+		},
 		"not within a transaction": {
 			{"1 TAKE BLPOP q 0", "nil"},
 			{"TX|ATOMIC 2; RPUSH q x; LPOP q", "x"},

@@ -17,6 +17,7 @@ type Offer struct {
 	db      *keyspace.DB
 	key     []byte
 	now     int64
+	paused  bool
 	claimed int            // elements of a list or sorted set
 	unread  map[string]int // entries that are not claimed, by consumer group
 }
@@ -25,14 +26,14 @@ type Offer struct {
 func (s *State) Offer(db int, key string, now int64) Offer { return s.offerAt(db, key, s.readAt(now)) }
 
 func (s *State) offerAt(db int, key string, now int64) Offer {
-	return Offer{db: &s.store.Keys.DBs[db], key: []byte(key), now: now}
+	return Offer{db: &s.store.Keys.DBs[db], key: []byte(key), now: now, paused: s.store.Settings.Paused(db, []byte(key))}
 }
 
 // HasElements reports whether the key is a list or a sorted set with more elements than are claimed.
 func (o *Offer) HasElements() bool {
 	held := o.db.Live(o.key, o.now)
 	kind := exec.WaitKindOf(held)
-	return (kind == WaitList || kind == WaitZSet) && held.Length() > o.claimed
+	return (kind == WaitList || kind == WaitZSet) && !o.paused && held.Length() > o.claimed
 }
 
 // Has reports whether there is something for a waiter. If a consumer group is gone, that is its error.
@@ -68,6 +69,8 @@ func (o *Offer) unreadBy(group string) int {
 	n, exists := stream.Unread(o.db, string(o.key), group, o.now, maxUnread)
 	if !exists {
 		n = math.MaxInt32
+	} else if o.paused {
+		n = 0
 	}
 	if o.unread == nil {
 		o.unread = map[string]int{}

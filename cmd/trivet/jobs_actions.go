@@ -166,15 +166,15 @@ keeps its consumer groups, and the entries that are running or done.`,
 func pauseCommand() *cobra.Command {
 	return wholeQueueCommand(queues.Request{Action: queues.Pause}, &cobra.Command{
 		Use: "pause QUEUE", Short: "Stop workers from taking a queue's jobs",
-		Long: `Pause a queue of BullMQ, RQ or asynq. Running jobs finish, and producers can
-still add jobs. RQ can only pause all queues of a database together.`,
+		Long: `Pause a queue. Running jobs finish, and producers can still add jobs.
+RQ can only pause all queues of a database together.`,
 	})
 }
 
 func resumeCommand() *cobra.Command {
 	return wholeQueueCommand(queues.Request{Action: queues.Resume}, &cobra.Command{
 		Use: "resume QUEUE", Short: "Let workers take a paused queue's jobs again",
-		Long: `Resume a paused queue of BullMQ, RQ or asynq.`,
+		Long: `Resume a paused queue.`,
 	})
 }
 

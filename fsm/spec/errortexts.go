@@ -40,6 +40,7 @@ var errorTexts = map[ErrorID]string{
 	"pinned-memory":    "OOM command not allowed when used memory > the pinned limit: keys and other data that cannot move to disk fill half of the smallest node's memory. Drain queues, delete finished jobs, or give the nodes more memory.",
 	"queue-full":       "QUEUEFULL the queue … would exceed its limit of …, so this command or transaction has had no effect. Wait for its workers, or change the limit with \"trivet limit\"",
 	"queue-limits":     "ERR there can be at most … queue limits; use patterns",
+	"pause-limit":      "ERR at most … keys can be paused, with names of 1 to … bytes",
 	"scripts-full":     "OOM scripts take too much memory: SCRIPT FLUSH forgets them",
 	"libraries-full":   "OOM libraries of functions take too much memory: FUNCTION DELETE and FUNCTION FLUSH delete them",
 

@@ -72,10 +72,8 @@ func measure(q *Queue, c *wire.Client, known *model.ClientList) error {
 			q.States = append(q.States, state)
 		}
 	}
-	if inspect := q.Lib.Inspect; inspect != nil {
-		if err := inspect(c, q); err != nil && !wire.Replied(err) {
-			return err
-		}
+	if err := q.Inspect(c); err != nil && !wire.Replied(err) {
+		return err
 	}
 	if known != nil && q.Lib.Workers != nil {
 		workers, err := q.Lib.Workers(c, q, known)
@@ -131,7 +129,7 @@ func offerActions(q *Queue) {
 	if q.ReadOnly != "" {
 		return
 	}
-	q.Pausable = l.Pauses && q.Unpausable == ""
+	q.Pausable = l.Pauses && q.Unpausable == "" || q.PausesAtServer() && q.Paused != nil
 	for _, state := range q.States {
 		actions := slices.Clone(l.Actions[state])
 		if state == Waiting && q.Whole() {

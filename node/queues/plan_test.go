@@ -118,6 +118,39 @@ func testSetAside(s server) {
 	s.equal(s.run("LRANGE huey.redis.app 0 -1"), "[task]")
 }
 
+// A queue whose library cannot pause is paused at all its keys.
+func testPauseAtServer(s server) {
+	s.run("LPUSH plain job", "LPUSH huey.redis.app job", "XADD events 1 n 1", "XGROUP CREATE events g 0")
+	s.do("SADD", "_kombu.binding.mail", "mail\x06\x16\x06\x16mail")
+	s.do("LPUSH", "mail\x06\x163", "job")
+	for name, take := range map[string][]any{
+		"plain": {"RPOP", "plain"}, "huey.redis.app": {"RPOP", "huey.redis.app"}, "mail": {"RPOP", "mail\x06\x163"},
+		"events": {"XREADGROUP", "GROUP", "g", "c", "STREAMS", "events", ">"},
+	} {
+		s.equal(*s.queue(name).Paused, false)
+		s.act(name, queues.Request{Action: queues.Pause}, 0)
+		if q := s.queue(name); !*q.Paused || s.do(take...) != "<nil>" || *q.Waiting != 1 {
+			s.Errorf("%s is not paused", name)
+		}
+		s.act(name, queues.Request{Action: queues.Resume}, 0)
+		if *s.queue(name).Paused || s.do(take...) == "<nil>" {
+			s.Errorf("%s is still paused", name)
+		}
+	}
+}
+
+// A plain list is shown, and filled, in the order in which its workers take it.
+func testHead(s server) {
+	for push, pop := range map[string]string{"LPUSH": "BRPOP jobs 1", "RPUSH": "LMOVE jobs running LEFT LEFT"} {
+		s.run("DEL jobs", push+" jobs 1 2 3", pop, "LREM jobs 1 none", "RPUSH more 4 5")
+		s.mustMove("more", "jobs", 2, 2)
+		s.equal(s.waiting("jobs"), "[2 3 4 5]")
+		if got := s.run(pop); !strings.Contains(got, "2") {
+			s.Errorf("%s: a worker gets %s", push, got)
+		}
+	}
+}
+
 // Neither a small plan, which keeps its jobs, nor a large one, which looks for them again, touches
 // jobs that have failed since the count, even at an earlier time or for a second time.
 func testOnlyCounted(s server) {

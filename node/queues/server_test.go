@@ -41,7 +41,8 @@ func TestOnNode(t *testing.T) {
 	}{
 		{"Lookup", testLookup}, {"Listing", testListing}, {"Celery", testCelery}, {"Paging", testPaging},
 		{"PagingWhileChanging", testPagingWhileChanging}, {"Search", testSearch}, {"RQError", testRQError},
-		{"Move", testMove}, {"Stream", testStream}, {"Leases", testLeases}, {"SetAside", testSetAside}, {"OnlyCounted", testOnlyCounted},
+		{"Move", testMove}, {"Stream", testStream}, {"Leases", testLeases}, {"OnlyCounted", testOnlyCounted},
+		{"SetAside", testSetAside}, {"PauseAtServer", testPauseAtServer}, {"Head", testHead},
 		{"LargeList", testLargeList}, {"Requests", testRequests}, {"ReadOnly", testReadOnly}, {"BullMQ5", testBullMQ5},
 		{"Sidekiq", testSidekiq}, {"Atomic", testAtomic}, {"LostReply", testLostReply}, {"Full", testFull},
 		{"BullMQGuards", testBullMQGuards}, {"LargeJobs", testLargeJobs}, {"Flows", testFlows}, {"FlowEdges", testFlowEdges},

@@ -43,6 +43,8 @@ func queueInfo(s *session, args [][]byte) resp.Value {
 	return queueInfoReply(flow, known, jobs)
 }
 
+var heads = map[fsm.End]string{fsm.Left: "left", fsm.Right: "right"}
+
 var listLength = fsm.Lookup("LLEN")
 
 // queueHistory takes no key, because a queue has several. The recorder checks the user's access
@@ -118,7 +120,8 @@ func (s *Server) QueueInfo(now int64, db int, key string, jobs resp.Value) resp.
 }
 
 func queueInfoReply(flow stats.Flow, known bool, jobs resp.Value) resp.Value {
-	if len(jobs.Elems) != 3 || !known && jobs.Elems[0].Int+jobs.Elems[1].Int+jobs.Elems[2].Int == 0 {
+	paused := len(jobs.Elems) > 3
+	if len(jobs.Elems) < 3 || !known && !paused && jobs.Elems[0].Int+jobs.Elems[1].Int+jobs.Elems[2].Int == 0 {
 		return resp.Nil
 	}
 	v := resp.List(
@@ -126,6 +129,12 @@ func queueInfoReply(flow stats.Flow, known bool, jobs resp.Value) resp.Value {
 		resp.Str("added-per-second"), resp.Float(flow.In), resp.Str("removed-per-second"), resp.Float(flow.Out),
 		resp.Str("oldest-ms"), resp.Int(flow.Oldest.Milliseconds()),
 		resp.Str("taken"), jobs.Elems[0], resp.Str("delayed"), jobs.Elems[1], resp.Str("dead"), jobs.Elems[2])
+	if head, known := heads[flow.Head]; known {
+		v.Elems = append(v.Elems, resp.Str("head"), resp.Str(head))
+	}
+	if paused {
+		v.Elems = append(v.Elems, resp.Str("paused"), resp.Int(1))
+	}
 	v.Kind = resp.Map
 	return v
 }

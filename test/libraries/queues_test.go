@@ -4,6 +4,8 @@ package libraries
 
 import (
 	"context"
+	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -59,13 +61,44 @@ func TestQueues(t *testing.T) {
 				if q.Oldest == nil || *q.Oldest > 300 || q.In == nil || *q.In == 0 {
 					t.Errorf("oldest %v, in %v", show(q.Oldest), show(q.In))
 				}
-				s.work()
+				s.workAfterPause(q, queues.Conn{Do: do})
 			}
 			seen(t, do, l, "jobs leave", func(q queues.Queue) bool {
 				return q.Out != nil && *q.Out > 0 || q.Out == nil && q.Waiting != nil && *q.Waiting == 0 // a stream keeps them
 			})
 		})
 	}
+}
+
+// workAfterPause starts the workers. If it is the server that pauses their queue, they first find it paused.
+func (s *scenario) workAfterPause(q queues.Queue, conn queues.Conn) {
+	t := s.t
+	if !q.Pausable || !q.PausesAtServer() {
+		s.work()
+		return
+	}
+	act := func(action queues.Action) {
+		plan, err := queues.NewPlan(t.Context(), conn, &q, queues.Request{Action: action})
+		if err == nil {
+			_, err = plan.Step(t.Context(), conn)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	clients := func() int {
+		list, _ := conn.Do(t.Context(), "CLIENT", "LIST")
+		return strings.Count(fmt.Sprint(list), "\n")
+	}
+	act(queues.Pause)
+	before := clients()
+	s.work()
+	s.until("the workers connect", func(*ledger) bool { return clients() >= before+len(s.workers)-1 })
+	time.Sleep(3 * time.Second) // gives a worker that ignores the pause time to show it
+	if ran := len(read(t, s.dir).runs); ran > 0 {
+		t.Errorf("%d jobs of a paused queue have run", ran)
+	}
+	act(queues.Resume)
 }
 
 func show(f *float64) any {

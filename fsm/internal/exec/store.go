@@ -31,6 +31,7 @@ type Store struct {
 	Entry       entryNotes
 	Machine     lua.Machine   // of scripts that writes run
 	PreviousPop *Command      // that TX|POP has run last, and is likely to run again
+	head        End           // see NoteHead
 	credit      limits.Credit // reused by writes
 }
 

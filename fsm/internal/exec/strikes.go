@@ -7,6 +7,9 @@ import (
 	"github.com/trivetdb/trivet/fsm/value"
 )
 
+// DeadSuffix makes the key for the dead jobs of another.
+const DeadSuffix = ":dead"
+
 const (
 	maxStrikes = 256
 	// strikeLife is for how many milliseconds a count lasts, so that later jobs with the same bytes start anew.

@@ -46,9 +46,6 @@ const (
 // has this name there.
 const usedName = ""
 
-// DeadSuffix makes the key of the list for dead jobs.
-const DeadSuffix = ":dead"
-
 func (t Table) key(list []byte) []byte { return append([]byte{byte(t)}, list...) }
 
 // IsTable reports whether a key of a hidden database holds what belongs there.
@@ -200,7 +197,7 @@ func Delay(tx *exec.Tx, list []byte, j Job, element string, at int64) {
 // the key has another type.
 func Requeue(tx *exec.Tx, list []byte, j Job, element string, front bool) bool {
 	if j.Dead() {
-		list, j, front = append(list[:len(list):len(list)], DeadSuffix...), Job{}, true
+		list, j, front = append(list[:len(list):len(list)], exec.DeadSuffix...), Job{}, true
 	}
 	d, fail := exec.Change[*value.List](tx, list, keyspace.List)
 	if fail.IsError() {

@@ -101,6 +101,7 @@ var (
 	Waiters       = since(6, writes, "Blocked clients wait in the replicated state, and a push hands its element over in the same entry.")
 	DryRuns       = since(6, nodes, "A write that would change nothing is answered like a read.")
 	Drains        = since(6, nodes, "A node that is stopping hands out no more jobs.")
+	Pauses        = since(6, nodes, "QUEUE PAUSE and QUEUE RESUME exist.")
 	DeliveryLimit = since(6, nodes, "An element that clients keep failing to receive moves to `KEY:dead`.")
 	OwnUsers      = since(6, writes, "A restore or a link takes users only if it is asked to, and never turns off the configured password or protected mode.")
 )

@@ -57,6 +57,7 @@ type Settings struct {
 	workers  map[string]int64 // see WorkerHosts
 	queues   []QueueLimit
 	layouts  layouts
+	paused   paused
 }
 
 // None are the settings with nothing set.
@@ -127,6 +128,7 @@ func newSettings(values map[string]string) *Settings {
 	s.workers = readWorkers(values[WorkerHosts])
 	s.queues = ReadQueueLimits(values[QueueLimitsFlag] + " " + values[QueueLimits])
 	s.layouts = readLayouts(values[KeyLayouts])
+	s.paused = readPaused(values[PausedKeys])
 	s.notify, _ = notify.Parse(values["notify-keyspace-events"])
 	s.drops, _ = readDropped(values["undelivered-pops"])
 	return s
@@ -225,9 +227,20 @@ func ForStandby(own, primary *Settings) *Settings {
 	return newSettings(values)
 }
 
-// KeepArchive returns restored settings with the cluster's own record of its archive, so that a restore silences no alert.
-func KeepArchive(own, restored *Settings) *Settings {
-	for _, name := range []string{Archived, ArchiveGap} {
+// ofCluster are the settings that no backup has and no restore changes, so that a restore silences no alert and starts no worker.
+var ofCluster = []string{Archived, ArchiveGap, PausedKeys}
+
+// ForBackup returns the settings without those that belong to the cluster.
+func ForBackup(s *Settings) *Settings {
+	for _, name := range ofCluster {
+		s = With(s, [][]byte{[]byte(name), []byte(Unset)})
+	}
+	return s
+}
+
+// KeepOwn returns restored settings with those that belong to the cluster.
+func KeepOwn(own, restored *Settings) *Settings {
+	for _, name := range ofCluster {
 		if value, ok := own.Get(name); ok {
 			restored = With(restored, [][]byte{[]byte(name), []byte(value)})
 		}

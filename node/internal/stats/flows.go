@@ -1,6 +1,7 @@
 package stats
 
 import (
+	"cmp"
 	"maps"
 	"math"
 	"sync"
@@ -40,6 +41,7 @@ type queueFlow struct {
 	length    uint64 // after the last change
 	added     uint64 // since then
 	removed   uint64
+	head      fsm.End // of the last pop
 	slots     [rateSlots]rateCount
 	marks     []mark // the oldest first
 	precision int64  // milliseconds between two marks at least
@@ -118,6 +120,7 @@ func (q *queueFlow) add(now int64, change *fsm.Flow) {
 		count.added += uint64(n)
 		q.mark(now)
 	} else {
+		q.head = cmp.Or(change.Head, q.head)
 		q.removed += uint64(-n)
 		count.removed += uint64(-n)
 	}
@@ -152,6 +155,7 @@ func (q *queueFlow) mark(now int64) {
 type Flow struct {
 	Added, Removed uint64  // elements, since this node has seen the queue
 	In, Out        float64 // elements a second
+	Head           fsm.End // from which the last pop has taken
 	// Oldest is how long the oldest element has waited if elements leave in the order in which
 	// they came. It is precise to a sixth, and too short if the node started later.
 	Oldest time.Duration
@@ -169,7 +173,7 @@ func (f *Flows) Of(now int64, db int, key string) (Flow, bool) {
 	if q == nil {
 		return Flow{}, false
 	}
-	flow := Flow{Added: q.added, Removed: q.removed, Oldest: time.Duration(now-q.oldest(now)) * time.Millisecond}
+	flow := Flow{Added: q.added, Removed: q.removed, Head: q.head, Oldest: time.Duration(now-q.oldest(now)) * time.Millisecond}
 	first := now/rateSlot.Milliseconds() - rateSlots + 1
 	for _, c := range q.slots {
 		if c.slot >= first {

@@ -8,7 +8,7 @@ import app
 from huey.consumer import Scheduler
 
 if len(sys.argv) > 1:
-    long_ago = datetime.datetime(2020, 1, 1)  # noqa: DTZ001 (huey's times have no zone)
+    long_ago = datetime.datetime(2020, 1, 1)
     due = {app.huey.serialize_task(app.double.s(str(n), n, eta=long_ago)): 1 for n in range(int(sys.argv[1]))}
     app.huey.storage.conn.zadd(app.huey.storage.schedule_key, due)
 else:

@@ -54,6 +54,7 @@ func Attempt(parse Parser, pop popper, null resp.Value) exec.Func {
 		for _, key := range w.Keys {
 			tx.Charge(cost.Lookup + cost.Read(len(key)))
 			switch kind := exec.WaitKindOf(tx.Keys().Live(key, tx.ExpiredBy())); {
+			case kind == w.Kind && tx.Paused(key):
 			case kind == w.Kind:
 				v := pop(tx, args, key)
 				tx.NoteTake()

@@ -23,6 +23,12 @@ func At(tx *exec.Tx, key []byte) (d *value.List, ok bool, fail resp.Value) {
 	return exec.View[*value.List](tx, key, keyspace.List)
 }
 
+// hasJobs reports whether a pop would find something at a key.
+func hasJobs(tx *exec.Tx, key []byte) (ok bool, fail resp.Value) {
+	_, ok, fail = At(tx, key)
+	return ok && !tx.Paused(key), fail
+}
+
 // atFront reports whether a command such as LPUSH or RPOP is for the front.
 func atFront(name []byte) bool { return name[0] == 'L' || name[0] == 'l' }
 
@@ -58,7 +64,7 @@ func pop(tx *exec.Tx, args [][]byte) resp.Value {
 			return fail
 		}
 	}
-	_, ok, fail := At(tx, args[1])
+	ok, fail := hasJobs(tx, args[1])
 	switch {
 	case fail.IsError():
 		return fail
@@ -101,6 +107,7 @@ func popList(tx *exec.Tx, key []byte, count int64, front bool) []resp.Value {
 		elems[i].Kind, elems[i].Str = resp.Bulk, s
 	}
 	tx.Notify(notify.List, notify.Popped(front), key)
+	tx.NoteHead(front)
 	tx.TrackPop(key, front, elems, nil)
 	tx.DropEmpty(key)
 	return elems

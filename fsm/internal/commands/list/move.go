@@ -34,7 +34,7 @@ func lmove(tx *exec.Tx, args [][]byte) resp.Value {
 // moveElement moves an element from one list to another, or within a list. Both types are
 // checked before anything is removed.
 func moveElement(tx *exec.Tx, from, to []byte, fromFront, toFront bool) resp.Value {
-	if _, ok, fail := At(tx, from); !ok {
+	if ok, fail := hasJobs(tx, from); !ok {
 		return fail
 	}
 	if _, _, fail := At(tx, to); fail.IsError() {
@@ -43,6 +43,7 @@ func moveElement(tx *exec.Tx, from, to []byte, fromFront, toFront bool) resp.Val
 	tx.Charge(2 * cost.Push)
 	d, _ := exec.Change[*value.List](tx, from, keyspace.List)
 	s := d.Pop(fromFront)
+	tx.NoteHead(fromFront)
 	tx.TrackMove(from, fromFront, s, to, toFront)
 	if string(from) != string(to) {
 		d, _ = exec.Change[*value.List](tx, to, keyspace.List)
@@ -60,7 +61,7 @@ func lmpop(tx *exec.Tx, args [][]byte) resp.Value {
 		return fail
 	}
 	for _, key := range keys {
-		_, ok, fail := At(tx, key)
+		ok, fail := hasJobs(tx, key)
 		switch {
 		case fail.IsError():
 			return fail

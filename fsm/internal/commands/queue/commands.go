@@ -14,6 +14,8 @@ var Commands = exec.Family{
 	"QUEUE|DONE":   {Run: queueDone, Rewrite: rewrite.Lossy(rewrite.Nothing)},
 	"QUEUE|BACK":   {Run: queueBack, Rewrite: rewrite.Lossy(rewrite.Nothing)},
 	"QUEUE|EXTEND": {Run: queueExtend, Rewrite: rewrite.Lossy(rewrite.Nothing)},
+	"QUEUE|PAUSE":  {Run: queuePause, Describe: describePause("QUEUE PAUSE"), Rewrite: rewrite.Nothing},
+	"QUEUE|RESUME": {Run: queueResume, Describe: describePause("QUEUE RESUME"), Rewrite: rewrite.Nothing},
 	"QUEUE|PEEK":   {Run: queuePeek},
 	"QUEUE|LIMIT":  {Run: queueLimit},
 	"QUEUE|SCAN":   {Run: queueScan},

@@ -307,10 +307,14 @@ func txJobs(tx *exec.Tx, args [][]byte) resp.Value {
 		counts = append(counts, resp.Int(int64(n)))
 	}
 	dead := 0
-	if d, ok, _ := list.At(tx, append(args[1][:len(args[1]):len(args[1])], jobs.DeadSuffix...)); ok {
+	if d, ok, _ := list.At(tx, append(args[1][:len(args[1]):len(args[1])], exec.DeadSuffix...)); ok {
 		dead = d.Size()
 	}
-	return resp.List(append(counts, resp.Int(int64(dead)))...)
+	counts = append(counts, resp.Int(int64(dead)))
+	if tx.Paused(args[1]) {
+		counts = append(counts, resp.Int(1))
+	}
+	return resp.List(counts...)
 }
 
 // takeBlocks reports whether QUEUE TAKE has BLOCK.

@@ -226,7 +226,7 @@ func xreadGroup(tx *exec.Tx, args [][]byte) resp.Value {
 		seeConsumer(tx, s, g, opt.consumer, r.key)
 		var entries []resp.Value
 		if r.fresh {
-			if entries = giveNew(s, g, &opt, tx.Now, &reply); entries == nil {
+			if entries = giveNew(s, g, &opt, tx.Paused(r.key), tx.Now, &reply); entries == nil {
 				continue
 			}
 		} else {
@@ -258,13 +258,13 @@ func assignEntry(tx *exec.Tx, s *value.Stream, g *value.Group, id value.StreamID
 }
 
 // giveNew delivers the group's new entries to a consumer, behind those that it claims.
-func giveNew(s *value.Stream, g *value.Group, opt *xreadOptions, now int64, r *exec.Reply) []resp.Value {
+func giveNew(s *value.Stream, g *value.Group, opt *xreadOptions, paused bool, now int64, r *exec.Reply) []resp.Value {
 	var found []resp.Value
 	if opt.claims {
 		found = giveIdle(s, g, opt, now, r)
 	}
 	from, ok := g.Last.Next()
-	if !ok || found != nil && (int64(len(found)) == opt.count || r.Full(limits.Poll)) {
+	if !ok || paused || found != nil && (int64(len(found)) == opt.count || r.Full(limits.Poll)) {
 		return found
 	}
 	s.Walk(from, value.MaxStreamID, false, r.Tx.Loading, func(e *value.StreamEntry) bool {

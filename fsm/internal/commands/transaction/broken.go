@@ -7,7 +7,6 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
-	"github.com/trivetdb/trivet/fsm/internal/jobs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -76,7 +75,7 @@ func (e popped) strike(tx *exec.Tx, limit uint64) bool {
 func (e popped) mayDie(tx *exec.Tx) bool {
 	defer func(db int) { tx.DB = db }(tx.DB)
 	tx.DB = e.of.DB
-	key := []byte(e.of.Key + jobs.DeadSuffix)
+	key := []byte(e.of.Key + exec.DeadSuffix)
 	if e.of.Items == nil {
 		return holdsList(tx, key)
 	}
@@ -87,7 +86,7 @@ func (e popped) mayDie(tx *exec.Tx) bool {
 // cut takes the element out of its delivery, and returns one that puts it with the dead jobs.
 func (e popped) cut() exec.Delivery {
 	p := e.of
-	dead := exec.Delivery{DB: p.DB, Key: p.Key + jobs.DeadSuffix, Front: true, ExpireAt: p.ExpireAt}
+	dead := exec.Delivery{DB: p.DB, Key: p.Key + exec.DeadSuffix, Front: true, ExpireAt: p.ExpireAt}
 	if p.Items == nil {
 		dead.Elems, p.Elems = split(p.Elems, e.index)
 	} else {

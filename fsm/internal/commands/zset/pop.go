@@ -15,6 +15,15 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
+// jobsAt is MembersAt for a pop, which finds nothing at a paused key.
+func jobsAt(tx *exec.Tx, key []byte) (*value.SortedSet, resp.Value) {
+	z, fail := MembersAt(tx, key)
+	if tx.Paused(key) {
+		z = noMembers
+	}
+	return z, fail
+}
+
 // takeScored removes and returns up to count items at one end of the sorted set at a key.
 func takeScored(tx *exec.Tx, key []byte, z *value.SortedSet, count int64, highest bool) []value.Item {
 	n := z.Size()
@@ -76,7 +85,7 @@ func zpop(tx *exec.Tx, args [][]byte, highest bool) resp.Value {
 			return errs.Positive
 		}
 	}
-	z, fail := MembersAt(tx, args[1])
+	z, fail := jobsAt(tx, args[1])
 	if fail.IsError() {
 		return fail
 	}
@@ -93,7 +102,7 @@ func zmpop(tx *exec.Tx, args [][]byte) resp.Value {
 		return fail
 	}
 	for _, key := range keys {
-		z, fail := MembersAt(tx, key)
+		z, fail := jobsAt(tx, key)
 		if fail.IsError() {
 			return fail
 		}

@@ -135,11 +135,18 @@ func (x *execution) step(ctx context.Context, conn wire.Conn) (Progress, error) 
 
 // setPaused fails unless the queue is then seen in that state.
 func (x *execution) setPaused(c *wire.Client, paused bool) error {
-	if _, err := x.evaluate(c, nil); err != nil || x.rehearsal {
+	q := *x.Queue
+	var err error
+	switch {
+	case !q.PausesAtServer():
+		_, err = x.evaluate(c, nil)
+	case !x.rehearsal:
+		err = q.PauseAtServer(c, paused)
+	}
+	if err != nil || x.rehearsal {
 		return err
 	}
-	q := *x.Queue
-	if err := q.Lib.Inspect(c, &q); err != nil {
+	if err := q.Inspect(c); err != nil {
 		return fmt.Errorf("%w; the %s was accepted, but its result could not be read", err, x.Request.Action)
 	}
 	if *q.Paused != paused {

@@ -140,7 +140,7 @@ func allows(q *model.Queue, r model.Request) error {
 	case (r.Action == model.Pause || r.Action == model.Resume) && q.Unpausable != "":
 		return message.Errorf(message.ErrUnsupported, "%s", q.Unpausable)
 	case (r.Action == model.Pause || r.Action == model.Resume) && !q.Pausable:
-		return message.Errorf(message.ErrUnsupported, "%s cannot be paused or resumed: only BullMQ, RQ and asynq have that operation", message.Printable(q.Name))
+		return message.Errorf(message.ErrUnsupported, "%s cannot be paused or resumed: that needs a queue of BullMQ, RQ or asynq, or one on trivet that has waiting jobs of its own", message.Printable(q.Name))
 	case r.Action == model.Pause || r.Action == model.Resume:
 		return nil
 	case r.All == (named > 0):
