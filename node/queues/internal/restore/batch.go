@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -23,6 +24,9 @@ type item struct {
 	job   bool
 	state model.State
 	count *Count
+	// ambiguous says that an equal job in the queue may be another one.
+	ambiguous bool
+	planned   func() // is called if a plan adds the item; may be nil
 	// decide reads the present state, for which probes are sent ahead.
 	probes [][]any
 	decide func() (model.Decision, error)
@@ -62,8 +66,15 @@ func (p *restorePass) flush() error {
 			return err
 		}
 		number, known := p.restore.ledger.items[it.id]
+		if d.Present && it.ambiguous && !known {
+			d = model.Decision{Conflict: "has equal jobs now, which may be newer ones"}
+		}
+		adds := !d.Present && !d.Expired && d.Conflict == "" && (!known || p.restore.Again)
 		if p.flows != nil {
-			p.flows.note(it, d, !d.Present && !d.Expired && d.Conflict == "" && (!known || p.restore.Again))
+			p.flows.note(it, d, adds)
+		}
+		if adds && !p.Writes && it.planned != nil {
+			it.planned()
 		}
 		switch {
 		case d.Present && it.job && p.Writes && !known: // the ledger also lists the jobs that are still queued
@@ -96,8 +107,10 @@ func (n *Count) record(it item, d model.Decision) {
 	case d.Expired:
 		n.Expired++
 	case d.Conflict != "":
-		if n.Conflicts++; len(n.Examples) < maxExamples {
-			n.Examples = append(n.Examples, fmt.Sprintf("%.200s %s", message.Printable(it.name), d.Conflict))
+		n.Conflicts++
+		example := fmt.Sprintf("%.200s %s", message.Printable(it.name), d.Conflict)
+		if len(n.Examples) < maxExamples && !slices.Contains(n.Examples, example) {
+			n.Examples = append(n.Examples, example)
 		}
 	case d.Renamed:
 		n.Renamed++

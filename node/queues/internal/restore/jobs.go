@@ -18,8 +18,11 @@ type queueRestore struct {
 	present model.JobCounts // by the plan
 	seen    model.JobCounts // by this pass, in the earlier state
 	pending model.JobCounts // see wasPending
+	texts   model.JobCounts // see wasRepeated
 	count   *Count
 	expires int64 // a plain list that is missing now, in Unix milliseconds; 0 for never
+
+	references *referenceCheck // nil unless the queue was named, and is of no known library
 }
 
 func (q *queueRestore) begin(count *Count) { q.seen, q.count = model.JobCounts{}, count }
@@ -127,10 +130,20 @@ func (q *queueRestore) addWhole(p *restorePass, j model.OldJob) error {
 	if q.count.Queue == "" {
 		j.State = ""
 	}
-	return p.add(item{
+	it := item{
 		id: model.Fingerprint(q.Key, strconv.FormatUint(identity, 16), strconv.Itoa(int(earlier))), name: q.Key, job: true, state: j.State, count: q.count,
 		decide: func() (model.Decision, error) { return d, nil },
-	})
+	}
+	if q.references != nil {
+		it.planned = func() { q.references.note(j.Text) }
+	}
+	if d.Present && len(p.restore.Queues) > 0 && !q.Lib.Restorer.ByID {
+		it.ambiguous, err = q.wasRepeated(p.Then, j.Text)
+		if err != nil {
+			return err
+		}
+	}
+	return p.add(it)
 }
 
 // A storedJob is one with keys of its own.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/trivetdb/trivet/node/queues/internal/libraries/plain"
 	"github.com/trivetdb/trivet/node/queues/internal/message"
 	"github.com/trivetdb/trivet/node/queues/internal/model"
 	"github.com/trivetdb/trivet/node/queues/internal/wire"
@@ -66,6 +67,9 @@ func (r *Restore) Plan(ctx context.Context, now wire.Conn) ([]*Count, error) {
 		if err := q.survey(p); err != nil {
 			return nil, err
 		}
+		if len(r.Queues) > 0 && (q.Lib == plain.List || q.Lib == plain.Leased) {
+			q.references = newReferenceCheck(q.Key)
+		}
 	}
 	if err := p.run(); err != nil {
 		return nil, err
@@ -73,6 +77,9 @@ func (r *Restore) Plan(ctx context.Context, now wire.Conn) ([]*Count, error) {
 	for i, q := range r.queues {
 		if n := p.counts[i]; q.unknown != nil && len(n.Added) == 0 && n.Present+n.Before == 0 {
 			return nil, q.unknown
+		}
+		if err := q.references.check(&p.Pass); err != nil {
+			return nil, err
 		}
 		if err := q.MeasureLimit(p.Now); err != nil {
 			return nil, err

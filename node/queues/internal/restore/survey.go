@@ -112,14 +112,31 @@ func (q *queueRestore) wasPending(then *wire.Client, id string) (_ bool, err err
 	return q.pending[model.Fingerprint(id)] > 0, err
 }
 
+// wasRepeated reports whether several jobs had a text. Then the text does not tell an old job from a new one.
+func (q *queueRestore) wasRepeated(then *wire.Client, text string) (_ bool, err error) {
+	if q.texts == nil {
+		q.texts, err = q.countBy(then, restoreOrder, func(_ model.State, e place.Element) string { return e.Text })
+	}
+	return q.texts[model.Fingerprint(text)] > 1, err
+}
+
 // idsIn returns the IDs of the jobs in some states.
 func (q *queueRestore) idsIn(c *wire.Client, states ...model.State) (model.JobCounts, error) {
+	found, err := q.countBy(c, states, func(state model.State, e place.Element) string { return q.IDIn(c, state, e) })
+	for id := range found {
+		found[id] = 1
+	}
+	return found, err
+}
+
+// countBy counts the jobs in some states by their names.
+func (q *queueRestore) countBy(c *wire.Client, states []model.State, name func(model.State, place.Element) string) (model.JobCounts, error) {
 	found := model.JobCounts{}
 	for _, state := range states {
 		sources, err := q.sources(c, state)
 		for i := 0; i < len(sources) && err == nil; i++ {
 			err = sources[i].Each(c, func(e place.Element) error {
-				found[model.Fingerprint(q.IDIn(c, state, e))] = 1
+				found[model.Fingerprint(name(state, e))]++
 				return nil
 			})
 		}
