@@ -92,7 +92,7 @@ func (f *queueFlags) hintAtResults(cmd *cobra.Command, q *queues.Queue) {
 	if q.Library == "celery" && q.Uncounted(queues.State(f.state)) && f.results == "" {
 		fmt.Fprintln(cmd.ErrOrStderr(), "Celery records such jobs only in its result_backend. If that is another database, add --results-db.")
 	} else if q.Library == "huey" && q.Uncounted(queues.State(f.state)) {
-		fmt.Fprintln(cmd.ErrOrStderr(), "huey records such jobs only with results=True, and until a client reads the result.")
+		fmt.Fprintln(cmd.ErrOrStderr(), "huey records such jobs only with results=True, and until a client reads the result. Dead letters need acks=True.")
 	} else if f.state == string(queues.Failed) && q.Library == "sidekiq" {
 		fmt.Fprintln(cmd.ErrOrStderr(), "For jobs that Sidekiq will retry, add --state delayed.")
 	}

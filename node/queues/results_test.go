@@ -91,3 +91,29 @@ func testSlowScan(s server) {
 	}
 	s.Error("the scan never ends")
 }
+
+// Dead letters come before huey's results among the failed jobs, and only they have actions.
+func testDeadLetters(s server) {
+	const failure = "\x80\x05\x8c\x0ahuey.utils\x8c\x05Error"
+	s.run("LPUSH huey.redis.h waits", "HSET huey.results.h raised "+failure,
+		"ACL SETUSER plainhuey on >secret ~huey.redis.h ~huey.results.h ~huey.schedule.h +@read +@connection")
+	q := s.queue("h")
+	s.equal(fmt.Sprint(q.Running, q.Failed, q.States), "<nil> <nil> [waiting delayed failed completed]")
+	s.same(connect(s.T, s.nodes, "plainhuey").peek("h", queues.Query{State: queues.Failed}), []string{"raised"})
+	_, err := queues.NewPlan(s.Context(), s.conn, q, all(queues.Retry, queues.Failed))
+	s.fails(err, queues.ErrUnsupported, "only the dead letters")
+
+	s.run("DEL huey.redis.h")
+	s.do("EVAL", `for i = 1, 1200 do
+		redis.call('HSET', 'huey.lease_items.h', 'receipt' .. i, 'task' .. i)
+		redis.call('ZADD', 'huey.dlq.h', '180000000000' .. 1000 + i, 'receipt' .. i)
+	end`, 0)
+	q = s.queue("h")
+	s.equal(fmt.Sprint(*q.Running, *q.Failed), "0 1200")
+	failed := s.peek("h", queues.Query{State: queues.Failed, Count: 500})
+	s.same(append(failed[:1:1], failed[1199:]...), []string{"task1200", "task1", "raised"})
+	s.act("h", all(queues.Retry, queues.Failed), 1200)
+	s.equal(s.run("RPOP huey.redis.h 2"), "[task1 task2]")
+	s.equal(s.run("EXISTS huey.lease_items.h huey.dlq.h"), 0)
+	s.same(s.peek("h", queues.Query{State: queues.Failed}), []string{"raised"})
+}

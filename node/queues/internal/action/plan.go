@@ -130,12 +130,13 @@ const maxNamed = 10_000
 func allows(q *model.Queue, r model.Request) error {
 	named := len(r.Refs) + len(r.IDs)
 	always := q.Lib != nil && q.Lib.AlwaysRuns && r.Action == model.RunNow && r.State == model.Delayed
+	offered := slices.Contains(q.Actions[r.State], r.Action)
 	switch {
 	case verbs[r.Action] == "":
 		return message.Errorf(message.ErrInvalid, "action %q: use retry, delete, run, move, pause or resume", r.Action)
-	case r.Action == model.Retry && !revives(q, r) && q.Lib != nil && q.Lib.NoRetry != "":
+	case r.Action == model.Retry && !revives(q, r) && !offered && q.Lib != nil && q.Lib.NoRetry != "":
 		return message.Errorf(message.ErrUnsupported, "%s", q.Lib.NoRetry)
-	case q.ReadOnly != "" && !always:
+	case q.ReadOnly != "" && !always && !offered:
 		return message.Errorf(message.ErrUnsupported, "%s", q.ReadOnly)
 	case (r.Action == model.Pause || r.Action == model.Resume) && q.Unpausable != "":
 		return message.Errorf(message.ErrUnsupported, "%s", q.Unpausable)
@@ -168,7 +169,7 @@ func allows(q *model.Queue, r model.Request) error {
 		return err
 	}
 	switch {
-	case slices.Contains(q.Actions[r.State], r.Action) || always:
+	case offered || always:
 		return nil
 	case r.Action == model.Move && q.Lib.IDs:
 		return q.KeptApart()

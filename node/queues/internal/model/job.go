@@ -91,9 +91,11 @@ func (q *Queue) follow(ctx context.Context, conn wire.Conn, name string) (Job, e
 	maps.Copy(whole.Places, q.Shared)
 	var hidden error
 	for _, s := range []State{Deferred, Delayed, Waiting, Running, Failed, Completed} {
-		if p := whole.Places[s]; p == nil || p[0].Read == nil || p.Uncounted() {
+		p := whole.Places[s].Listed()
+		if len(p) == 0 || p[0].Read == nil {
 			continue
 		}
+		whole.Places[s] = p
 		whole.States = []State{s}
 		switch j, err := whole.Job(ctx, conn, s, name); {
 		case wire.Denied(err):
@@ -181,6 +183,9 @@ func (q *Queue) UseResultsIn(db int) error {
 // result returns the element and the job that an ID has in a place of results. The job's State is "" if there is none.
 func (q *Queue) result(c *wire.Client, p place.Place, id string) (place.Element, Job, error) {
 	for i, s := range p {
+		if s.Results == nil {
+			continue
+		}
 		found, err := s.Results.Get(c, id)
 		if err != nil {
 			return place.Element{}, Job{}, err
@@ -205,5 +210,5 @@ func Belongs(e place.Element, j *Job, s State) bool {
 	return e.Holder != place.FromResults || j.State == s && !j.Unlisted
 }
 
-// Uncounted reports whether the jobs of a state are found among results, and so have no count and no order.
+// Uncounted reports whether some jobs of a state are found among results, and so have no count and no order.
 func (q *Queue) Uncounted(s State) bool { return q.Places[s].Uncounted() }

@@ -67,7 +67,7 @@ type Editor struct {
 	// Script is the Lua that carries out the actions. If the queue holds whole jobs, it follows plain.lua, and may be "".
 	Script     string
 	Pauses     bool   // the script can pause and resume a queue
-	NoRetry    string // why failed jobs cannot be retried
+	NoRetry    string // why failed jobs cannot be retried, unless the queue offers it
 	Duplicates bool   // an ID may wait twice
 	AlwaysRuns bool   // RunNow also works if the queue is otherwise read-only
 	// Requeue says how plain.lua retries or runs a job. It may refuse with a reason.

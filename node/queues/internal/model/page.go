@@ -215,10 +215,16 @@ func (q *Queue) SelectNamed(c *wire.Client, s State, p place.Place, names []stri
 // selectIDs removes from ids those that it finds.
 func (q *Queue) selectIDs(c *wire.Client, s State, p place.Place, order []string, ids map[string]bool, take func(place.Element)) error {
 	if p.Uncounted() {
+		if err := q.selectIDs(c, s, p.Listed(), order, ids, take); err != nil {
+			return err
+		}
 		for _, id := range order {
+			if !ids[id] {
+				continue
+			}
 			if e, j, err := q.result(c, p, id); err != nil {
 				return err
-			} else if ids[id] && j.State == s {
+			} else if j.State == s {
 				take(e)
 				delete(ids, id)
 			}

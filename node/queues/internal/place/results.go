@@ -29,7 +29,16 @@ func (r ResultStore) Place() Place {
 	return Place{{Key: r.Hash, Results: &r, Read: r.read, Count: func(*wire.Client) (int64, error) { return 0, ErrUncounted }}}
 }
 
-func (p Place) Uncounted() bool { return len(p) > 0 && p[0].Results != nil }
+// Uncounted reports whether a place has results. They follow its other sources.
+func (p Place) Uncounted() bool { return len(p) > 0 && p[len(p)-1].Results != nil }
+
+// Listed returns the sources before the results.
+func (p Place) Listed() Place {
+	for p.Uncounted() {
+		p = p[:len(p)-1]
+	}
+	return p
+}
 
 // Get returns an element for each ID. One that has no result has no ID either.
 func (r *ResultStore) Get(c *wire.Client, ids ...string) (all []Element, _ error) {

@@ -25,20 +25,23 @@ var Library = &model.Library{
 		key := "huey.redis." + e.Name
 		ended := slices.Concat(place.ResultStore{DB: e.DB, Hash: "huey.results." + e.Name}.Place(), place.ResultStore{DB: e.DB, Prefix: "huey.r." + e.Name + "."}.Place())
 		return model.Queue{Key: key, Places: map[model.State]place.Place{
-			model.Waiting: place.InList(key, place.Back), model.Delayed: place.At("huey.schedule."+e.Name, place.Front).Timed(hueyDue), model.Failed: ended, model.Completed: ended,
+			model.Waiting: place.InList(key, place.Back), model.Delayed: place.At("huey.schedule."+e.Name, place.Front).Timed(hueyDue), model.Completed: ended,
+			model.Running: withItems(place.InSorted(leasesPrefix+e.Name), e.Name),
+			model.Failed:  slices.Concat(withItems(place.NewestFirst(deadPrefix+e.Name), e.Name), ended),
 		}}
 	},
 	Owns: model.HasPrefix("huey."), HidesIDs: true,
 	Reader: model.Reader{
 		Decode: decodeHuey, Outcome: hueyOutcome,
-		NoOutcome: "; huey does not record running tasks, drops a result once it is read, and stores None only with store_none",
+		NoOutcome: "; huey records running tasks only with acks=True, drops a result once it is read, and stores None only with store_none",
 	},
-	Monitor: model.Monitor{Workers: model.Takers},
+	Monitor: model.Monitor{Workers: consumers, Refine: countLeases},
 	Editor: model.Editor{
-		Actions: map[model.State][]model.Action{model.Delayed: {model.RunNow, model.Delete}}, Reviews: model.Reviews{model.RunNow: reviewRun},
+		Actions: map[model.State][]model.Action{model.Delayed: {model.RunNow, model.Delete}}, Script: hueyLua,
+		Reviews:    model.Reviews{model.RunNow: reviewRun, model.Retry: reviewDeadLetters, model.Delete: reviewDeadLetters},
 		AlwaysRuns: true, // also with priorities
 		Warnings:   map[model.Action]string{model.RunNow: "huey schedules a task again if it is not due."},
-		NoRetry:    "huey does not keep the name or arguments of a failed task, so it cannot be retried; give the task the options retries and retry_delay",
+		NoRetry:    noRetry,
 	},
 	Mover:    model.Mover{Format: hueyFormat},
 	Restorer: &model.Restorer{ByID: true, ReusesIDs: true, Keyless: true, Prepare: prepareHuey, Put: putHuey, Transient: isHueyLock},
@@ -47,6 +50,7 @@ var Library = &model.Library{
 func hueyRecognizer() model.Recognizer {
 	r := model.ByKeys{Drains: true, Keys: []wire.Pattern{
 		wire.Glob("list", "huey.redis.*"), wire.Glob("zset", "huey.redis.*"), wire.Glob("zset", "huey.schedule.*"), wire.Glob("hash", "huey.results.*"),
+		wire.Glob("zset", leasesPrefix+"*"), wire.Glob("zset", deadPrefix+"*"),
 	}}.Recognizer()
 	r.Idle = hasHueyResults
 	return r
@@ -132,10 +136,22 @@ func hueyOutcome(_ *wire.Client, _ *model.Queue, e place.Element) (*model.Job, e
 	return j, nil
 }
 
+// stampBytes is the size of the time that a queue with priorities has before each task, in microseconds.
+const stampBytes = 8
+
+// stampOf returns that time in seconds.
+func stampOf(member string) float64 {
+	return float64(binary.BigEndian.Uint64([]byte(member[:stampBytes]))) / 1e6
+}
+
 func decodeHuey(_ *wire.Client, _ *model.Queue, e place.Element, j *model.Job) {
-	const stamp = 8 // a queue with priorities has the time before each task, in microseconds
-	if j.At = e.At; j.State == model.Waiting && e.Holder == place.FromSorted && len(e.Text) > stamp {
-		j.At, e.Text = float64(binary.BigEndian.Uint64([]byte(e.Text[:stamp])))/1e6, e.Text[stamp:]
+	switch {
+	case isLeased(e):
+		e.Text = decodeLease(e, j)
+	case j.State == model.Waiting && e.Holder == place.FromSorted && len(e.Text) > stampBytes:
+		j.At, e.Text = stampOf(e.Text), e.Text[stampBytes:]
+	default:
+		j.At = e.At
 	}
 	if j.Stored = e.Text; j.State == model.Delayed && j.At == 0 { // huey's score for a task without an eta, which is due
 		j.At = 1
@@ -195,6 +211,9 @@ func hueyKind(c *wire.Client, q *model.Queue) (string, error) {
 		} else if conn.DB == q.DB {
 			kind = "list"
 		}
+	}
+	if kind == "none" { // with acks, consumers wait on another key
+		return leasedKind(c, q)
 	}
 	return kind, nil
 }

@@ -57,15 +57,22 @@ func prepareHuey(p *model.Pass, q *model.Queue) error {
 
 // putHuey restores a revocation only with its task. That of a task which is still queued may have been lifted.
 func putHuey(p *model.Pass, q *model.Queue, j model.OldJob) (model.Decision, error) {
-	const stamp = 8
 	task, id := j.Text, q.IDIn(p.Then, j.State, j.Element)
-	if j.State == model.Waiting && j.Holder == place.FromSorted {
-		task = task[min(stamp, len(task)):]
+	commands := [][]any{j.Back()}
+	switch {
+	case isLeased(j.Element) && j.Text == "":
+		return model.Decision{Hollow: true}, nil
+	case isLeased(j.Element):
+		p.Handle(itemsPrefix + q.Name)
+		task = decodeLease(j.Element, new(model.Job))
+		commands = putLeased(q, j)
+	case j.State == model.Waiting && j.Holder == place.FromSorted:
+		task = task[min(stampBytes, len(task)):]
 	}
 	if task = payload.Unpack(task, 64<<20); id == j.Text { // it is too large to decode
 		id = cmp.Or(payload.AnyUUID.FindString(task), id)
 	}
-	d := model.Decision{Commands: [][]any{j.Back()}, Parts: hueyParts(p, q.Name, task)}
+	d := model.Decision{Commands: commands, Parts: hueyParts(p, q.Name, task)}
 	if !p.Writes {
 		return d, nil
 	}
