@@ -167,7 +167,7 @@ func pauseCommand() *cobra.Command {
 	return wholeQueueCommand(queues.Request{Action: queues.Pause}, &cobra.Command{
 		Use: "pause QUEUE", Short: "Stop workers from taking a queue's jobs",
 		Long: `Pause a queue. Running jobs finish, and producers can still add jobs.
-RQ can only pause all queues of a database together.`,
+RQ can only pause all queues of a key prefix together.`,
 	})
 }
 

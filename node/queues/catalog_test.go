@@ -30,6 +30,7 @@ func testCatalog(s server) {
 	steps := []string{
 		"LPUSH huey.redis.# a", "HSET huey.results.# a b", "SET huey.r.#.1 a", "DEL huey.redis.#", "DEL huey.results.#",
 		"SADD queues #", "SREM queues #", "SADD rq:queues rq:queue:#", "SMOVE queues asynq:queues #", "DEL rq:queues",
+		"SADD app:queues app:queue:#;RPUSH app:queue:# 1;RPUSH app:queue:#:intermediate 2", "SREM app:queues app:queue:#;DEL app:queue:# app:queue:#:intermediate",
 		"SADD app:queues #;SADD app:processes p", "SREM app:queues #", "SADD _kombu.binding.x c#::c#", "SREM _kombu.binding.x c#::c#",
 		"HSET bull:#:meta paused 1", "HSET bull:#:meta version bullmq:6.0.0;LPUSH bull:#:1:logs a", "DEL bull:#:meta bull:#:1:logs",
 		"INCR old:#:id;LPUSH old:#:wait 1", "DEL old:#:wait", "HSET dramatiq:#.XQ.msgs a b", "ZADD saq:#:incomplete 0 a",

@@ -7,7 +7,8 @@ func testLayoutsAgree(s server) {
 	s.bindCelery("\x06\x16", "celery")
 	s.bindCelery(":", "images")
 	s.run("LPUSH celery a", "LPUSH celery\x06\x163 b", "LPUSH images a", "LPUSH images:9 b", "LPUSH huey.redis.h a b",
-		"SADD rq:queues rq:queue:r", "RPUSH rq:queue:r a b", "LPUSH asynq:{a}:pending a b", "RPUSH saq:s:queued a b",
+		"SADD rq:queues rq:queue:r", "RPUSH rq:queue:r a b", "SADD app:queues app:queue:p", "RPUSH app:queue:p a b",
+		"LPUSH asynq:{a}:pending a b", "RPUSH saq:s:queued a b",
 		"SADD queues low", "LPUSH queue:low a b", "SADD shop:queues high", "LPUSH shop:queue:high a b",
 		"HSET bull:m:meta version bullmq:5.58.0", "LPUSH bull:m:wait a", "ZADD bull:m:prioritized 1 b",
 		"SET bq:bee:id 2", "LPUSH bq:bee:waiting a b", "RPUSH dramatiq:d a b", "ZADD arq:queue 1 a 1 b", "LPUSH taskiq a b",
@@ -29,5 +30,5 @@ func testLayoutsAgree(s server) {
 			}
 		}
 	}
-	s.equal(checked, 16)
+	s.equal(checked, 17)
 }

@@ -15,6 +15,7 @@ import (
 func TestLayoutOptions(t *testing.T) {
 	for _, l := range []struct{ library, program, setups string }{
 		{"huey", "acks.py", "RedisHuey RedisHuey+gzip RedisExpireHuey+zlib PriorityRedisHuey"},
+		{"rq", "prefix.py", "shop {shop}:rq"},
 	} {
 		for setup := range strings.FieldsSeq(l.setups) {
 			t.Run(l.library+"/"+setup, func(t *testing.T) {

@@ -37,6 +37,7 @@ var auxiliary = []layout.Queue{
 	beside("$1.pidbox"), // Celery's remote control
 	beside("$1.DQ"),     // dramatiq's delayed messages
 	beside("rq:results:$1"),
+	beside("$1:results:$2", "$1:job:$2"), // RQ with a key prefix
 }
 
 // beside returns the layout of an auxiliary key that one of the other keys accompanies.
@@ -52,6 +53,7 @@ func beside(key string, others ...string) layout.Queue {
 var named = []layout.Queue{
 	{Name: "$1", Keys: []string{"huey.redis.$1"}, Sorted: true},
 	{Name: "$1", Keys: []string{"rq:queue:$1"}, Data: "rq:job:$id"},
+	{Name: "$1:$2", Keys: []string{"$1:queue:$2"}, If: []layout.Condition{{Key: "$1:queues", Member: "$1:queue:$2"}}, Data: "$1:job:$id"}, // RQ with a key prefix
 	{Name: "$1", Keys: []string{"asynq:{$1}:pending"}, Data: "asynq:{$1}:t:$id"},
 	{Name: "$1", Keys: []string{"saq:$1:queued"}, Data: "$id"},
 	{Name: "$1:$2", Keys: []string{"streaq:$1:queues:$2"}},
@@ -88,7 +90,7 @@ func celery() []layout.Queue {
 }
 
 // deletedWithJob matches BullMQ's log, Celery's chord, RQ's results and asynq's aggregation.
-var deletedWithJob = regexp.MustCompile(`:logs$|celery-taskset-meta-|^rq:results:|^asynq:.*\}:g:.*:[[:xdigit:]-]{36}$`)
+var deletedWithJob = regexp.MustCompile(`:logs$|celery-taskset-meta-|^rq:results:|:results:[[:xdigit:]-]{32,36}$|^asynq:.*\}:g:.*:[[:xdigit:]-]{36}$`)
 
 // DeletedWithJob reports whether a library deletes a key, however large, when a job ends.
 func DeletedWithJob(key string) bool { return deletedWithJob.MatchString(key) }

@@ -38,7 +38,7 @@ local ok, failure = pcall(function()
       call(unpack(command))
     end
   end
-  local i = 11
+  local i = 12
   while i <= #ARGV do
     local last = i + 10 + ARGV[i + 10]
     local outcome = perform({

@@ -4,8 +4,8 @@
 -- the reply to its log. See node/server/jobaudit.go.
 --
 -- ARGV is the action, library, queue, state, some IDs, the destination of a move, the time in
--- Unix milliseconds and in ISO 8601, the rule for parents, "act" or "rehearse", and then the fields
--- of each job that main.lua reads. The reply is the number of jobs done, an error or "", the three
+-- Unix milliseconds and in ISO 8601, the rule for parents, "act" or "rehearse", the namespace, and then
+-- the fields of each job that main.lua reads. The reply is the number of jobs done, an error or "", the three
 -- numbers of relatives, and for each job 1 if it is done, 0 if it was gone, or why it was left alone.
 -- A rehearsal leaves out the writes, and replies {parent} instead of 1 if they would free a parent of a child.
 --
@@ -15,6 +15,7 @@
 local action, library, queue = ARGV[1], ARGV[2], ARGV[3]
 local nowMillis, nowISO, parentRule = ARGV[7], ARGV[8], ARGV[9]
 local rehearsal = ARGV[10] == 'rehearse'
+local namespace = ARGV[11] -- the start of the queue's name, or ''
 local freed = {} -- children that this rehearsal would have taken off each parent
 local writes
 local relatives -- what the writes do to other jobs than the one at hand

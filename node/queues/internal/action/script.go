@@ -64,7 +64,7 @@ func (x *execution) evaluate(c *wire.Client, jobs []place.Element) ([]outcome, e
 	args := []any{
 		"EVAL", script, 1, key,
 		string(r.Action), q.Library, q.Name, string(r.State), x.describe(c, jobs), to,
-		now.UnixMilli(), now.UTC().Format("2006-01-02T15:04:05.000000Z"), string(cmp.Or(x.Parents, model.KeepParents)), mode,
+		now.UnixMilli(), now.UTC().Format("2006-01-02T15:04:05.000000Z"), string(cmp.Or(x.Parents, model.KeepParents)), mode, q.Namespace,
 	}
 	for _, e := range jobs {
 		s, score := x.Place[e.After.Source], ""

@@ -263,6 +263,10 @@ func (v *visit) owned(key model.Entry, by []*model.Library) bool {
 		return true
 	}
 	for _, l := range by {
+		v.c.DB = key.DB
+		if l.Claims != nil && l.Claims(v.c, key.Name) {
+			return true
+		}
 		for _, e := range l.Guess(key.Name) {
 			e.Lib, e.DB = l, key.DB
 			if e, found := v.entries.Get(e); found && libraries.Owns(e, key) && v.exists(e) {

@@ -39,7 +39,7 @@ func (q *Queue) readFlow(c *wire.Client, id string) (*Flow, error) {
 	if q.Lib.Relative == nil {
 		return nil, nil
 	}
-	root, err := q.Lib.Relative(c, q.Prefix+id)
+	root, err := q.Lib.Relative(c, q, q.Prefix+id)
 	if err != nil || len(root.ParentNames)+len(root.ChildNames) == 0 {
 		return nil, err
 	}
@@ -71,7 +71,7 @@ func (q *Queue) readFlow(c *wire.Client, id string) (*Flow, error) {
 }
 
 func (q *Queue) relative(c *wire.Client, name string) (Kin, error) {
-	k, err := q.Lib.Relative(c, name)
+	k, err := q.Lib.Relative(c, q, name)
 	if k.QueueID = (Entry{q.Lib, q.DB, k.Queue, UsualLayout}).ID(); wire.Denied(err) {
 		k.State, err = "", nil
 	}

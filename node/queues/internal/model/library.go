@@ -42,7 +42,7 @@ type Reader struct {
 	Reads func(q *Queue, e place.Element) [][]any
 	Log   func(c *wire.Client, q *Queue, j *Job) ([]string, error)
 	// Relative reads one job of a flow. Its name is the queue's prefix and its ID.
-	Relative func(c *wire.Client, name string) (Kin, error)
+	Relative func(c *wire.Client, q *Queue, name string) (Kin, error)
 	// Outcome decodes a result, if the failed and completed jobs are in a ResultStore.
 	Outcome      func(c *wire.Client, q *Queue, e place.Element) (*Job, error)
 	NoOutcome    string // why a job may have none

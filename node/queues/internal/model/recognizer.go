@@ -16,6 +16,8 @@ type Recognizer struct {
 	// Guess returns the queues that may have a text as their name, or as the key of a list or stream.
 	Guess  func(text string) []Entry
 	Exists func(c *wire.Client, e Entry) (bool, error)
+	// Claims reports whether a list or stream is the library's, if its name tells neither that nor its queue.
+	Claims func(c *wire.Client, key string) bool
 	// Idle returns the name of a queue that has none of those keys, from its name or key. Only a thorough call may take long.
 	Idle func(c *wire.Client, text string, thorough bool) (name string, found bool)
 }

@@ -59,7 +59,7 @@ type Restorer struct {
 	// TTLField is set in a job that may expire before it has run. If there is such a field, other deadlines are left from an earlier job.
 	TTLField string
 	// Requeued reports whether a job that is still listed as ended was enqueued again.
-	Requeued func(c *wire.Client, id string) bool
+	Requeued func(c *wire.Client, q *Queue, id string) bool
 	// Rename returns an ID for a job whose own was reused, or "".
 	Rename func(then *wire.Client, key, id, stamp string) string
 	// Prefix begins only keys of the queue. Those that are not a job's are left out of a database's restore.

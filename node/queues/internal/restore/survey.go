@@ -92,7 +92,7 @@ func (q *queueRestore) note(c *wire.Client, state model.State, page []place.Elem
 		for i := 0; i < len(some) && err == nil; i++ {
 			var value string
 			value, err = c.Text(reads[i]...)
-			if requeued := q.Lib.Restorer.Requeued; state != model.Failed || requeued == nil || !requeued(c, some[i].Text) {
+			if requeued := q.Lib.Restorer.Requeued; state != model.Failed || requeued == nil || !requeued(c, &q.Queue, some[i].Text) {
 				found[model.Fingerprint(some[i].Text, q.stampOf(value))] = 1
 			}
 		}

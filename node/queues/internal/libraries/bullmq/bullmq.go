@@ -137,7 +137,7 @@ func bullMQWorkers(c *wire.Client, q *model.Queue, known *model.ClientList) (all
 	return all, err
 }
 
-func bullRelative(c *wire.Client, key string) (k model.Kin, err error) {
+func bullRelative(c *wire.Client, _ *model.Queue, key string) (k model.Kin, err error) {
 	k.Queue, k.ID = splitJobKey(key)
 	f, err := c.Texts("HMGET", key, "name", "parentKey")
 	if err != nil || len(f) != 2 || f[0] == "" {

@@ -15,13 +15,14 @@ import (
 // still has another one to wait for, and otherwise stays deferred.
 type dependents struct {
 	x       *model.Draft
+	prefix  prefix
 	deleted map[string]bool     // IDs of the plan's jobs that are deferred, or have dependents
 	waiting map[string][]string // IDs of the deferred jobs that depend on a job, by its ID
 	hidden  bool                // the user may not look for dependents
 }
 
 func reviewDependents(c *wire.Client, x *model.Draft) (model.Review, error) {
-	d := &dependents{x: x, deleted: map[string]bool{}, waiting: map[string][]string{}}
+	d := &dependents{x: x, prefix: prefixOf(x.Queue.Entry), deleted: map[string]bool{}, waiting: map[string][]string{}}
 	return model.Review{Admit: d.admit, Conclude: d.conclude}, keepRepeated(c, x)
 }
 
@@ -43,11 +44,11 @@ func (d *dependents) admit(c *wire.Client, batch []place.Element) ([]place.Eleme
 
 // find records the deferred jobs that depend on some others.
 func (d *dependents) find(c *wire.Client, ids []string) error {
-	sets, err := rqSets(c, ids, "rq:job:", ":dependents")
+	sets, err := rqSets(c, ids, d.prefix.dependents)
 	if err != nil {
 		return err
 	}
-	status, err := c.Field("status", "rq:job:", slices.Concat(sets...))
+	status, err := c.Field("status", d.prefix.job(""), slices.Concat(sets...))
 	for i, set := range sets {
 		if set = slices.DeleteFunc(set, func(id string) bool { return status[id] != "deferred" }); len(set) > 0 {
 			d.waiting[ids[i]] = set
@@ -57,8 +58,8 @@ func (d *dependents) find(c *wire.Client, ids []string) error {
 }
 
 // rqSets returns the members of a set of each job.
-func rqSets(c *wire.Client, ids []string, prefix, suffix string) (sets [][]string, _ error) {
-	replies, err := c.CallEach(ids, func(id string) [][]any { return [][]any{{"SMEMBERS", prefix + id + suffix}} })
+func rqSets(c *wire.Client, ids []string, key func(id string) string) (sets [][]string, _ error) {
+	replies, err := c.CallEach(ids, func(id string) [][]any { return [][]any{{"SMEMBERS", key(id)}} })
 	for _, reply := range replies {
 		sets = append(sets, wire.Texts(reply[0]))
 	}
@@ -77,11 +78,11 @@ func (d *dependents) survivors(ids []string) (found []string) {
 // fates returns the jobs that can run without a deleted dependency, and those that stay deferred.
 func (d *dependents) fates(c *wire.Client) (run, stay []string, _ error) {
 	direct := d.survivors(slices.Collect(maps.Keys(d.deleted)))
-	needs, err := rqSets(c, direct, "rq:job::", ":dependencies") // RQ's key does have two colons
+	needs, err := rqSets(c, direct, d.prefix.dependencies)
 	if err != nil {
 		return nil, nil, err
 	}
-	status, err := c.Field("status", "rq:job:", slices.Concat(needs...))
+	status, err := c.Field("status", d.prefix.job(""), slices.Concat(needs...))
 	if err != nil {
 		return nil, nil, err
 	}

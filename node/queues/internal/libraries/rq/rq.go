@@ -20,42 +20,44 @@ import (
 
 var Library = &model.Library{
 	Name:       "rq",
-	Recognizer: model.ByRegistry("rq:queues", "rq:queue:", wire.Glob("list", "rq:queue:*")),
+	Recognizer: recognizer,
 	Queue: func(e model.Entry) model.Queue {
-		name := e.Name
-		key := "rq:queue:" + name
-		return model.Queue{Key: key, Places: map[model.State]place.Place{
+		p, name := prefixOf(e), e.Local()
+		key := p.key("queue", name)
+		return model.Queue{Key: key, Helpers: []string{key + intermediate}, Places: map[model.State]place.Place{
 			model.Waiting:   place.InList(key, place.Front),
-			model.Running:   slices.Concat(place.At("rq:wip:"+name, place.Front), place.At(key+":intermediate", place.Front)),
-			model.Delayed:   slices.Concat(place.InSorted("rq:scheduled:"+name).Timed(place.ByScore), place.InSorted("rq:deferred:"+name).Held()),
-			model.Deferred:  place.InSorted("rq:deferred:" + name).Held(),
-			model.Failed:    place.NewestFirst("rq:failed:" + name),
-			model.Completed: place.NewestFirst("rq:finished:" + name),
+			model.Running:   slices.Concat(place.At(p.key("wip", name), place.Front), place.At(key+intermediate, place.Front)),
+			model.Delayed:   slices.Concat(place.InSorted(p.key("scheduled", name)).Timed(place.ByScore), place.InSorted(p.key("deferred", name)).Held()),
+			model.Deferred:  place.InSorted(p.key("deferred", name)).Held(),
+			model.Failed:    place.NewestFirst(p.key("failed", name)),
+			model.Completed: place.NewestFirst(p.key("finished", name)),
 		}}
 	},
-	IDs: true, Owns: model.HasPrefix("rq:"), Bookkeeping: `^rq:(workers|queues)(:|$)`,
+	IDs: true, Owns: model.HasPrefix(defaultPrefix), Bookkeeping: `^rq:(workers|queues)(:|$)`,
 	Reader:  model.Reader{Decode: decodeRQ, Reads: rqReads, Relative: rqRelative, NoOutcome: "; canceled jobs and those behind a rate limit are not shown"},
-	Monitor: model.Monitor{Workers: rqWorkers, Schedulers: rqSchedulers, Inspect: model.PausedBy(func(*model.Queue) string { return "rq:suspended" })},
+	Monitor: model.Monitor{Workers: rqWorkers, Schedulers: rqSchedulers, Inspect: model.PausedBy(func(q *model.Queue) string { return prefixOf(q.Entry).key("suspended") })},
 	Editor: model.Editor{
 		Actions: model.UsualActions, Script: rqLua, Pauses: true, Duplicates: true, Edit: editRQ, Reviews: model.Reviews{model.Delete: reviewDependents},
-		Warnings: map[model.Action]string{model.Pause: "RQ pauses and resumes all queues of a database together. A worker that is idle at the pause still takes one job."},
+		Warnings: map[model.Action]string{model.Pause: "RQ pauses and resumes all queues of a database that have the same key prefix. A worker that is idle at the pause still takes one job."},
 	},
 	Restorer: rqRestorer,
 }
 
-func rqReads(_ *model.Queue, e place.Element) [][]any {
-	results := "rq:results:" + e.Text
-	return [][]any{{"HGETALL", "rq:job:" + e.Text}, {"XREVRANGE", results, "+", "-", "COUNT", 1}, {"XLEN", results}}
+func rqReads(q *model.Queue, e place.Element) [][]any {
+	p := prefixOf(q.Entry)
+	results := p.key("results", e.Text)
+	return [][]any{{"HGETALL", p.job(e.Text)}, {"XREVRANGE", results, "+", "-", "COUNT", 1}, {"XLEN", results}}
 }
 
 // decodeRQ reads the job that an ID names. In a registry of running jobs, the ID of the run
 // follows it.
-func decodeRQ(c *wire.Client, _ *model.Queue, e place.Element, j *model.Job) {
+func decodeRQ(c *wire.Client, q *model.Queue, e place.Element, j *model.Job) {
+	p := prefixOf(q.Entry)
 	j.ID = e.Text
-	f, _ := c.Hash("rq:job:" + j.ID)
+	f, _ := c.Hash(p.job(j.ID))
 	if id, _, cut := strings.Cut(e.Text, ":"); len(f) == 0 && cut {
 		j.ID = id
-		f, _ = c.Hash("rq:job:" + id)
+		f, _ = c.Hash(p.job(id))
 	}
 	j.Raw, j.At = f["description"], payload.IsoTime(f["enqueued_at"])
 	if j.State == model.Delayed && e.After.Source == 0 {
@@ -73,7 +75,7 @@ func decodeRQ(c *wire.Client, _ *model.Queue, e place.Element, j *model.Job) {
 	if j.Stack == "" && !strings.HasPrefix(f["exc_info"], "x") { // zlib's header; older versions did not compress it
 		j.Stack = f["exc_info"]
 	}
-	v, _ := c.Call("XREVRANGE", "rq:results:"+j.ID, "+", "-", "COUNT", 1)
+	v, _ := c.Call("XREVRANGE", p.key("results", j.ID), "+", "-", "COUNT", 1)
 	if list, _ := v.([]any); len(list) == 1 {
 		if entry, _ := list[0].([]any); len(entry) == 2 {
 			packed, _ := base64.StdEncoding.DecodeString(wire.Text(wire.Pairs(entry[1])["exc_string"]))
@@ -83,7 +85,7 @@ func decodeRQ(c *wire.Client, _ *model.Queue, e place.Element, j *model.Job) {
 			result, _ := base64.StdEncoding.DecodeString(wire.Text(wire.Pairs(entry[1])["return_value"]))
 			j.Result = payload.Serialized(string(result))
 		}
-		j.Attempts, _ = c.Integer("XLEN", "rq:results:"+j.ID)
+		j.Attempts, _ = c.Integer("XLEN", p.key("results", j.ID))
 	}
 	j.Error = payload.PythonError(j.Stack)
 	j.Stack = j.Stack[max(len(j.Stack)-model.MaxStack, 0):] // the cause is at the end
@@ -117,7 +119,8 @@ func rqOptions(job map[string]string) json.RawMessage {
 }
 
 func rqWorkers(c *wire.Client, q *model.Queue, _ *model.ClientList) (all []model.Worker, _ error) {
-	keys, err := c.Texts("SMEMBERS", "rq:workers:"+q.Name)
+	p := prefixOf(q.Entry)
+	keys, err := c.Texts("SMEMBERS", p.key("workers", q.Local()))
 	if err != nil {
 		return nil, err
 	}
@@ -137,7 +140,7 @@ func rqWorkers(c *wire.Client, q *model.Queue, _ *model.ClientList) (all []model
 		if len(f) != 4 || f[2] == "" || f[3] != "" { // the key of a dead worker expires before it leaves the set
 			continue
 		}
-		w := model.Worker{Name: strings.TrimPrefix(key, "rq:worker:"), Host: f[0], Busy: new(int64), Seen: payload.IsoTime(f[2])}
+		w := model.Worker{Name: strings.TrimPrefix(key, p.key("worker", "")), Host: f[0], Busy: new(int64), Seen: payload.IsoTime(f[2])}
 		if f[1] == "busy" {
 			*w.Busy = 1
 		}
@@ -146,12 +149,12 @@ func rqWorkers(c *wire.Client, q *model.Queue, _ *model.ClientList) (all []model
 	return all, nil
 }
 
-func editRQ(c *wire.Client, _ *model.Queue, e place.Element, data string) (string, error) {
+func editRQ(c *wire.Client, q *model.Queue, e place.Element, data string) (string, error) {
 	args, kwargs, err := payload.Arguments(data)
 	if err != nil {
 		return "", err
 	}
-	stored, err := c.Text("HGET", "rq:job:"+e.Text, "data")
+	stored, err := c.Text("HGET", prefixOf(q.Entry).job(e.Text), "data")
 	if err != nil {
 		return "", err
 	}
@@ -170,24 +173,26 @@ var rqStates = map[string]model.State{
 	"queued": model.Waiting, "started": model.Running, "scheduled": model.Delayed, "deferred": model.Deferred, "finished": model.Completed, "failed": model.Failed, "stopped": model.Failed,
 }
 
-func rqRelative(c *wire.Client, id string) (k model.Kin, _ error) {
-	f, err := c.Texts("HMGET", "rq:job:"+id, "origin", "description", "status")
+func rqRelative(c *wire.Client, q *model.Queue, id string) (k model.Kin, _ error) {
+	p := prefixOf(q.Entry)
+	f, err := c.Texts("HMGET", p.job(id), "origin", "description", "status")
 	if err != nil || len(f) != 3 {
 		return k, err
 	}
-	k.Queue, k.ID, k.State = f[0], id, cmp.Or(rqStates[f[2]], model.State(f[2]))
+	k.Queue, k.ID, k.State = p.entry(f[0]).Name, id, cmp.Or(rqStates[f[2]], model.State(f[2]))
 	k.Name, _, _ = strings.Cut(f[1], "(")
-	if k.ParentNames, _, err = model.SomeMembers(c, "rq:job:"+id+":dependents"); err == nil {
-		k.ChildNames, k.More, err = model.SomeMembers(c, "rq:job::"+id+":dependencies")
+	if k.ParentNames, _, err = model.SomeMembers(c, p.dependents(id)); err == nil {
+		k.ChildNames, k.More, err = model.SomeMembers(c, p.dependencies(id))
 	}
 	return k, err
 }
 
 // rqSchedulers reads the jobs of the running "rq cron" processes.
 func rqSchedulers(c *wire.Client, q *model.Queue) (all []model.Scheduler, _ error) {
-	names, err := c.Texts("ZRANGE", "rq:cron_schedulers", 0, model.MaxSchedulers-1)
+	p := prefixOf(q.Entry)
+	names, err := c.Texts("ZRANGE", p.key("cron_schedulers"), 0, model.MaxSchedulers-1)
 	for _, name := range names {
-		stored, err := c.Text("HGET", "rq:cron_scheduler:"+name, "cron_jobs")
+		stored, err := c.Text("HGET", p.key("cron_scheduler", name), "cron_jobs")
 		if err != nil {
 			return nil, err
 		}
@@ -200,7 +205,7 @@ func rqSchedulers(c *wire.Client, q *model.Queue) (all []model.Scheduler, _ erro
 		}
 		_ = json.Unmarshal([]byte(stored), &jobs) // older versions record none
 		for _, j := range jobs {
-			if j.Queue == q.Name {
+			if j.Queue == q.Local() {
 				all = append(all, model.Scheduler{ID: cmp.Or(j.Name, name), Job: j.Function, Cron: j.Cron, Every: j.Interval, Next: payload.IsoTime(j.Next)})
 			}
 		}

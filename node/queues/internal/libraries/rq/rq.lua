@@ -1,21 +1,24 @@
 -- RQ: the effects of requeuing a job from a registry, of Job.delete, and of "rq suspend" and "rq resume".
 
+local prefix = namespace ~= '' and namespace or 'rq:'
+local name = string.sub(queue, #namespace + 1)
+
 local function present(field)
   return field and field ~= ''
 end
 
 local function delete(id, key, group)
   -- RQ's key for the dependencies does have two colons.
-  write('DEL', key, key .. ':dependents', 'rq:job::' .. id .. ':dependencies', 'rq:results:' .. id)
-  local executions = call('ZRANGE', 'rq:executions:' .. id, 0, -1)
+  write('DEL', key, key .. ':dependents', prefix .. 'job::' .. id .. ':dependencies', prefix .. 'results:' .. id)
+  local executions = call('ZRANGE', prefix .. 'executions:' .. id, 0, -1)
   for _, execution in ipairs(executions) do
-    write('DEL', 'rq:execution:' .. id .. ':' .. execution)
+    write('DEL', prefix .. 'execution:' .. id .. ':' .. execution)
   end
   if #executions > 0 then
-    write('DEL', 'rq:executions:' .. id)
+    write('DEL', prefix .. 'executions:' .. id)
   end
-  if present(group) and call('SISMEMBER', 'rq:group:' .. group, id) == 1 then
-    write('SREM', 'rq:group:' .. group, id)
+  if present(group) and call('SISMEMBER', prefix .. 'group:' .. group, id) == 1 then
+    write('SREM', prefix .. 'group:' .. group, id)
   end
 end
 
@@ -23,23 +26,23 @@ local stateOf = {queued = 'waiting', scheduled = 'delayed', started = 'running',
 
 -- RQ leaves a job's old entry in place when its ID is enqueued again.
 local function reused(job, status)
-  local state = job.key == 'rq:deferred:' .. queue and 'deferred' or ARGV[4] -- those are among the delayed, too
+  local state = job.key == prefix .. 'deferred:' .. name and 'deferred' or ARGV[4] -- those are among the delayed, too
   return (stateOf[status] or state) ~= state or status == 'finished' and state == 'failed'
 end
 
 -- shared returns whether the job's data also serve a run that has begun, or another entry of the list.
 local function shared(job)
-  return ARGV[4] ~= 'failed' and (call('EXISTS', 'rq:executions:' .. job.member) == 1 or call('ZSCORE', 'rq:wip:' .. queue, job.member))
+  return ARGV[4] ~= 'failed' and (call('EXISTS', prefix .. 'executions:' .. job.member) == 1 or call('ZSCORE', prefix .. 'wip:' .. name, job.member))
     or job.details[1] == 'repeats' and call('LPOS', job.key, job.member, 'RANK', 2)
 end
 
 function act(job)
-  local key = 'rq:job:' .. job.member
+  local key = prefix .. 'job:' .. job.member
   local origin, ttl, group, limited, atFront, atFrontOnRetry, ended, status = unpack(call('HMGET', key,
     'origin', 'ttl', 'group_id', 'rate_limit_key', 'enqueue_at_front', 'enqueue_at_front_on_retry', 'ended_at', 'status'))
   if present(limited) then
     return "it has a rate limit, which only RQ's own tools can keep"
-  elseif origin and origin ~= queue then
+  elseif origin and origin ~= name then
     return 'it belongs to another queue'
   end
   take(job)
@@ -67,17 +70,17 @@ function act(job)
   else
     write('PERSIST', key)
   end
-  for _, links in ipairs({key .. ':dependents', 'rq:job::' .. job.member .. ':dependencies'}) do
+  for _, links in ipairs({key .. ':dependents', prefix .. 'job::' .. job.member .. ':dependencies'}) do
     write('PERSIST', links)
   end
   local first = action == 'run' and (atFront == '1' or atFrontOnRetry == '1' and present(ended))
-  write(first and 'LPUSH' or 'RPUSH', 'rq:queue:' .. queue, job.member)
+  write(first and 'LPUSH' or 'RPUSH', prefix .. 'queue:' .. name, job.member)
 end
 
 function setPaused(paused)
   if paused then
-    write('SET', 'rq:suspended', 1)
+    write('SET', prefix .. 'suspended', 1)
   else
-    write('DEL', 'rq:suspended')
+    write('DEL', prefix .. 'suspended')
   end
 end
