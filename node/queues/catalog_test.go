@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -177,4 +178,35 @@ func testMoveToNamespace(s server) {
 	s.equal(s.run("LLEN shop:queue:fresh"), 1)
 	s.mustMove("shop:fresh", "shop:eu:fresher", 0, 1)
 	s.equal(s.run("LPOP shop:eu:queue:fresher"), `{"class":"A","args":[],"queue":"fresher"}`)
+}
+
+// Whichever came first, a full listing leaves out the lists that look least like queues.
+func testManySmallLists(s server) {
+	const fill = `for i = 1, tonumber(ARGV[2]) do
+		local letters = string.char(97 + i % 26, 97 + math.floor(i / 26))
+		redis.call('RPUSH', (string.gsub(string.gsub(ARGV[1], '#', i), '@', letters)), unpack(ARGV, 3))
+	end`
+	for _, c := range []struct {
+		crowd, queues []any // a name, how many lists have it, and their elements
+		prefix        string
+	}{
+		{[]any{"resque:delayed:#", 400, "a", "b"}, []any{"resque:queue:@", 150, "a"}, "list resque:queue:"},
+		{[]any{"inbox:@", 400, "a", "b"}, []any{"mail@", 3, "a"}, "list mail"},
+		{[]any{"@", 400, "a"}, []any{"mail@", 3, "a", "b"}, "list mail"},
+	} {
+		for _, order := range [][2][]any{{c.crowd, c.queues}, {c.queues, c.crowd}} {
+			s.run("FLUSHALL")
+			for _, args := range order {
+				s.do(append([]any{"EVAL", fill, 0}, args...)...)
+				s.list()
+			}
+			for _, s := range []server{s.without("SCAN"), s.without("QUEUE LIST")} {
+				names, cut := s.list()
+				s.equal(len(names), 200)
+				s.equal(cut, "The list is truncated: it has only 200 of the lists in database 0.")
+				names = slices.DeleteFunc(names, func(name string) bool { return !strings.HasPrefix(name, c.prefix) })
+				s.equal(len(names), c.queues[1])
+			}
+		}
+	}
 }

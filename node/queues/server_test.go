@@ -51,7 +51,7 @@ func TestOnNode(t *testing.T) {
 		{"RetryOrder", testRetryOrder}, {"DeletedChild", testDeletedChild}, {"OtherDependencies", testOtherDependencies},
 		{"PrefixedCelery", testPrefixedCelery}, {"Dependents", testDependents}, {"DeniedParent", testDeniedParent},
 		{"Catalog", testCatalog}, {"Drained", testDrained}, {"ManyQueues", testManyQueues}, {"HiddenQueues", testHiddenQueues}, {"Oldest", testOldest},
-		{"LayoutsAgree", testLayoutsAgree}, {"DeadLetters", testDeadLetters},
+		{"LayoutsAgree", testLayoutsAgree}, {"DeadLetters", testDeadLetters}, {"ManySmallLists", testManySmallLists},
 		{"MoveToNamespace", testMoveToNamespace}, {"Results", testResults}, {"ReusedIDs", testReusedIDs},
 		{"NoPlainList", testNoPlainList}, {"SeparatorInName", testSeparatorInName}, {"SlowScan", testSlowScan}, {"Restart", testRestart},
 	} {

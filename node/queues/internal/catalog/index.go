@@ -117,10 +117,15 @@ type visit struct {
 
 	swept    map[*quota]bool
 	siblings map[model.QueueID]int // see family
+	rankings map[*quota]*ranking
+	lengths  map[model.Entry]int64
 }
 
 func (x *index) visit(c *wire.Client) *visit {
-	return &visit{index: x, c: c, swept: map[*quota]bool{}, siblings: map[model.QueueID]int{}}
+	return &visit{
+		index: x, c: c, swept: map[*quota]bool{}, siblings: map[model.QueueID]int{},
+		rankings: map[*quota]*ranking{}, lengths: map[model.Entry]int64{},
+	}
 }
 
 // check keeps an error, unless it is only about one key, which may be anything.
@@ -214,16 +219,23 @@ func (v *visit) add(e model.Entry) bool {
 	return true
 }
 
-// makeRoom drops the plain lists or streams that are gone, if there is no room for another. Pages drop other queues.
-func (v *visit) makeRoom(like model.Entry) {
-	if q, _ := v.quotaOf(like); like.Plain() && q.used >= q.limit && !v.swept[q] {
+// makeRoom drops the plain lists or streams that are gone, if there is no room for another, or else one that the new one outranks.
+// Pages drop other queues.
+func (v *visit) makeRoom(added model.Entry) {
+	q, _ := v.quotaOf(added)
+	if !added.Plain() || q.used < q.limit {
+		return
+	}
+	if !v.swept[q] {
 		v.swept[q] = true
-		for e := range v.from(model.Entry{Lib: like.Lib, DB: like.DB}) {
-			if e.Lib != like.Lib || e.DB != like.DB {
-				break
-			}
+		for _, e := range v.peers(added) {
 			v.listed(e)
 		}
+	}
+	if q.used >= q.limit && v.outranks(added) {
+		v.remove(v.rankingFor(added).last)
+		delete(v.rankings, q)
+		q.cut = true
 	}
 }
 
@@ -249,7 +261,7 @@ func (v *visit) addPlain(n notice) {
 	if n.kind == "stream" {
 		e.Lib = plain.Stream
 	}
-	if q, _ := v.quotaOf(e); q.cut && v.swept[q] && q.used >= q.limit || v.entries.Has(e) {
+	if q, _ := v.quotaOf(e); v.entries.Has(e) || q.cut && v.swept[q] && q.used >= q.limit && !v.outranks(e) {
 		return
 	}
 	if !v.owned(e, libraries.Known) && !payload.Random.MatchString(e.Name) {
