@@ -27,6 +27,7 @@ type actionFlags struct {
 	limit   int64
 	parents string
 	data    string
+	rate    int
 	options func() change.Options
 }
 
@@ -37,6 +38,7 @@ func addActionFlags(cmd *cobra.Command, f *actionFlags, action queues.Action) {
 	if action == queues.Retry {
 		addResultsFlag(cmd, &f.queueFlags)
 		cmd.Flags().StringVar(&f.data, "new-data", "", `new JSON data for one job, in the form that "trivet job" shows (default: unchanged)`)
+		cmd.Flags().IntVar(&f.rate, "rate", 0, "retry at most this many jobs per second (default: no limit)")
 	}
 	if action == queues.Delete {
 		cmd.Flags().StringVar(&f.parents, "parents", "", "what happens to BullMQ jobs that wait for a deleted child: delete or run "+
@@ -57,7 +59,7 @@ func retryCommand() *cobra.Command {
 	return selectionCommand(f, queues.Retry, &cobra.Command{
 		Use: "retry QUEUE [ID...]", Short: "Retry failed jobs",
 		Long:    "Put failed jobs back into their queue. The jobs in KEY:dead go back to KEY." + selectionHelp,
-		Example: "  trivet retry bull:mail 41 42\n  trivet retry bull:mail --search timeout",
+		Example: "  trivet retry bull:mail 41 42\n  trivet retry bull:mail --search timeout\n  trivet retry bull:mail --all --rate 50",
 	})
 }
 
@@ -91,7 +93,7 @@ func selectionCommand(f *actionFlags, action queues.Action, cmd *cobra.Command) 
 	cmd.Args = func(cmd *cobra.Command, args []string) error { return cobra.ExactArgs(max(len(args), 1))(cmd, args) }
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		r := queues.Request{
-			Action: action, State: queues.State(f.state), IDs: args[1:], NewData: f.data,
+			Action: action, State: queues.State(f.state), IDs: args[1:], NewData: f.data, Rate: f.rate,
 			All: f.all || f.filter != queues.Filter{}, Filter: f.filter, Limit: f.limit,
 		}
 		// An empty variable in a script must not select all jobs.
@@ -99,6 +101,8 @@ func selectionCommand(f *actionFlags, action queues.Action, cmd *cobra.Command) 
 		switch {
 		case r.Limit < 0 || r.All && r.Limit == 0 && given(flags, "count"):
 			return usage.Errorf("count %d: use 1 or more, or leave out --count to act on all selected jobs", r.Limit)
+		case action == queues.Retry && r.Rate < 1 && given(flags, "rate"):
+			return usage.Errorf("rate %d: use 1 or more, or leave out --rate", r.Rate)
 		case action == queues.Retry && r.NewData == "" && given(flags, "new-data"):
 			return usage.Errorf("new-data is empty; give JSON, or leave out --new-data")
 		case r.Data && !given(flags, "search"):

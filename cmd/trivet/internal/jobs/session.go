@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -209,15 +210,31 @@ func (s *Session) Errors(ctx context.Context, q *queues.Queue, state queues.Stat
 
 // Execute carries out a plan, and calls report after each step.
 func (s *Session) Execute(ctx context.Context, plan *queues.Plan, report func(queues.Progress)) (queues.Progress, error) {
+	var done int64
 	for {
+		began := time.Now()
 		// An interrupt waits for the step in flight, so that the totals are exact.
 		progress, err := plan.Step(context.WithoutCancel(ctx), s.Conn())
 		if err != nil || progress.Finished {
 			return progress, err
 		}
+		pace(ctx, began, progress.Done-done, plan.Request.Rate)
+		done = progress.Done
 		if ctx.Err() != nil {
 			return progress, errors.New("interrupted; the other jobs are unchanged")
 		}
 		report(progress)
+	}
+}
+
+// pace waits until the jobs of a step have had their time at a rate per second. A slow step earns no burst afterwards.
+func pace(ctx context.Context, began time.Time, jobs int64, rate int) {
+	if rate <= 0 {
+		return
+	}
+	share := time.Duration(jobs) * time.Second / time.Duration(rate)
+	select {
+	case <-time.After(share - time.Since(began)):
+	case <-ctx.Done():
 	}
 }

@@ -162,6 +162,14 @@ func (x *execution) finish() {
 	x.open, x.tally, x.kept = 0, tally{}, nil
 }
 
+// stepSize returns the most jobs of one step. With a rate, that is a tenth of a second's.
+func (x *execution) stepSize() int {
+	if x.Request.Rate <= 0 || x.rehearsal {
+		return stepJobs
+	}
+	return min(max(x.Request.Rate/10, 1), stepJobs)
+}
+
 func (x *execution) stepKept(c *wire.Client) error {
 	handled, _, err := x.apply(c, x.kept[:min(len(x.kept), stepJobs)])
 	if x.kept = x.kept[handled:]; len(x.kept) == 0 {
@@ -221,7 +229,7 @@ func (x *execution) apply(c *wire.Client, batch []place.Element) (handled int, r
 	var chosen []place.Element
 	var indexes []int
 	var depth int64
-	for children, size := 0, 0; handled < len(batch) && depth < stepDepth && children < model.MaxChildren; {
+	for children, size := 0, 0; handled < len(batch) && len(chosen) < x.stepSize() && depth < stepDepth && children < model.MaxChildren; {
 		e := batch[handled]
 		if size > 0 && size+len(e.Text) > stepBytes {
 			break

@@ -37,6 +37,8 @@ type Request struct {
 	Parents Parents `json:"parents,omitempty"` // for Delete
 	// NewData replaces the data of one job that is retried. It is JSON text, in the form of [Job.Data].
 	NewData string `json:"data,omitempty"`
+	// Rate is the most jobs per second, or 0. It makes the steps small, and the caller pauses between them.
+	Rate int `json:"-"`
 }
 
 // Parents says what a Delete does with the BullMQ jobs that wait for a deleted child.
