@@ -75,6 +75,10 @@ func TestQueues(t *testing.T) {
 	if got := show("purge", "mail:dead", "--yes") + show("purge", "events", "--yes"); got != "deleted 130 jobs of mail:dead\ndeleted 250 jobs of events\n" {
 		t.Errorf("purge: %s", got)
 	}
+	c.LPush(ctx, "news:dead", "large")
+	if got := show("retry", "news:dead", "--all", "--yes"); got != "retried 1 jobs of news:dead\n" || c.LPop(ctx, "news").Val() != "large" {
+		t.Errorf("retry: %s", got)
+	}
 	// huey keeps a queue with priorities in a sorted set.
 	if err := c.ZAdd(ctx, "huey.redis.ranked", redis.Z{Member: "job"}).Err(); err != nil {
 		t.Fatal(err)

@@ -199,7 +199,7 @@ func testLargeList(s server) {
 
 func testRequests(s server) {
 	s.failBull(1, 3)
-	s.run("ZADD bull:mail:waiting-children 1 parent", "RPUSH plain a")
+	s.run("ZADD bull:mail:waiting-children 1 parent", "SADD queues default", "ZADD retry 1 {}")
 	retry := func(change func(*queues.Request)) queues.Request {
 		r := queues.Request{Action: queues.Retry, State: queues.Failed}
 		change(&r)
@@ -222,7 +222,7 @@ func testRequests(s server) {
 		_, err := queues.NewPlan(s.Context(), s.conn, s.queue("bull:mail"), c.r)
 		s.fails(err, c.kind, c.text)
 	}
-	_, err := queues.NewPlan(s.Context(), s.conn, s.queue("plain"), queues.Request{Action: queues.Pause})
+	_, err := queues.NewPlan(s.Context(), s.conn, s.queue("*"), queues.Request{Action: queues.Pause})
 	s.fails(err, queues.ErrUnsupported, "cannot be paused")
 	s.act("bull:mail", all(queues.RunNow, queues.Delayed), 0)
 	plan := s.plan("bull:mail", retry(func(r *queues.Request) { r.IDs = []string{"0000002", "7", "0000002"} }))

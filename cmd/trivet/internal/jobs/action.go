@@ -152,7 +152,7 @@ func (a Action) summary(p queues.Progress) string {
 	case r.Action == queues.Move:
 		line = fmt.Sprintf("moved %d jobs from %s to %s", p.Done, q.Key, r.To.Key)
 	case r.State == queues.Waiting && q.Whole():
-		line = fmt.Sprintf("deleted %d jobs of %s", p.Done, q.Key)
+		line = fmt.Sprintf("%s %d jobs of %s", pastTense[r.Action], p.Done, q.Key)
 	default:
 		line = fmt.Sprintf("%s %d %s jobs of %s", pastTense[r.Action], p.Done, r.State, q.Name)
 	}
