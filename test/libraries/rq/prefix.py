@@ -17,8 +17,13 @@ client = redis.from_url(f'redis://{address}')
 queue, name = rq.Queue('eu:mail', connection=client), f'{prefix}:eu:mail'
 
 
+class Worker(rq.SimpleWorker):
+    def subscribe(self):
+        """Takes no commands. A race in redis-py can make a worker that does wait a minute as it stops."""
+
+
 def work():
-    rq.SimpleWorker([queue], connection=client).work(burst=True, logging_level='CRITICAL')
+    Worker([queue], connection=client).work(burst=True, logging_level='CRITICAL')
 
 
 def listing():
