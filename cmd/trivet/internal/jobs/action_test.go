@@ -100,8 +100,8 @@ func (b bench) census(leased ...string) map[string]spot {
 	var keys []string
 	var reads [][]any
 	for kind, read := range map[string]string{"list": "LRANGE QUEUE 0 -1", "zset": "ZRANGE QUEUE 0 -1", "stream": "XRANGE QUEUE - +"} {
-		for scan := b.client.ScanType(b.Context(), 0, "*", 5000, kind).Iterator(); scan.Next(b.Context()); {
-			if key := scan.Val(); !strings.HasSuffix(key, ":events") && !slices.Contains(keys, key) {
+		for key := range b.client.ScanType(b.Context(), 0, "*", 5000, kind).Iterator().Vals(b.Context()) {
+			if !strings.HasSuffix(key, ":events") && !slices.Contains(keys, key) {
 				keys, reads = append(keys, key), append(reads, fill(read, key, ""))
 			}
 		}
@@ -258,7 +258,7 @@ func (b bench) testAction(l layout, command string, large bool) {
 	case !supported:
 		return
 	case !r.All:
-		b.testPause(c, before)
+		b.testPause(c, l.key(own, queues.Waiting), before, leased)
 		return
 	case !strings.Contains(plan, fmt.Sprintf(" %d %s jobs of ", n, r.State)) || strings.Contains(plan, "lost:\n  nothing") == (r.Action == queues.Delete || strings.Contains(plan, "drop these tasks")):
 		b.Errorf("the plan is\n%s", plan)
@@ -302,7 +302,7 @@ func (b bench) testAction(l layout, command string, large bool) {
 	}
 }
 
-func (b bench) testPause(c call, before map[string]spot) {
+func (b bench) testPause(c call, key string, before map[string]spot, leased []string) {
 	want := c.request.Action
 	for _, c.request.Action = range []queues.Action{queues.Pause, want} {
 		if out, err := b.call(c); err != nil || !strings.HasSuffix(out, pastTense[c.request.Action]+" "+c.queue+"\n") {
@@ -310,10 +310,12 @@ func (b bench) testPause(c call, before map[string]spot) {
 		}
 	}
 	marks := b.send([]any{"HEXISTS", "bull:own:meta", "paused"}, []any{"EXISTS", "rq:suspended", "asynq:{own}:paused"})
-	if paused := slices.Contains(marks, any(int64(1))); paused != (want == queues.Pause) {
+	marks = append(marks, strings.Contains(fmt.Sprint(b.send([]any{"QUEUE", "INFO", key})), "paused"))
+	defer b.send([]any{"QUEUE", "RESUME", key}) // it would outlast the flush
+	if paused := slices.Contains(marks, any(int64(1))) || marks[2] == true; paused != (want == queues.Pause) {
 		b.Errorf("after %s, the marks of a pause are %v", want, marks)
 	}
-	now := b.census()
+	now := b.census(leased...)
 	for id, old := range before {
 		if got := now[id]; got != old && (want != queues.Pause || got.key != "bull:own:paused") {
 			b.Errorf("%s was %+v, and is %+v", id, old, got)

@@ -26,7 +26,7 @@ const (
 	hueyJob    = "\x80\x05\x8c\rhuey.registry\x8c\x07MessageJOB"
 
 	onIDs   = "retry run-now delete-failed delete-delayed purge pause resume"
-	onWhole = "purge move"
+	onWhole = "purge move pause resume"
 )
 
 func states(waiting, delayed, failed string) map[queues.State]string {
