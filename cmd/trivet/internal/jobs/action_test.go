@@ -310,10 +310,10 @@ func (b bench) testPause(c call, key string, before map[string]spot, leased []st
 		}
 	}
 	marks := b.send([]any{"HEXISTS", "bull:own:meta", "paused"}, []any{"EXISTS", "rq:suspended", "asynq:{own}:paused"})
-	marks = append(marks, strings.Contains(fmt.Sprint(b.send([]any{"QUEUE", "INFO", key})), "paused"))
+	atServer := strings.Contains(fmt.Sprint(b.send([]any{"QUEUE", "INFO", key})), "paused")
 	defer b.send([]any{"QUEUE", "RESUME", key}) // it would outlast the flush
-	if paused := slices.Contains(marks, any(int64(1))) || marks[2] == true; paused != (want == queues.Pause) {
-		b.Errorf("after %s, the marks of a pause are %v", want, marks)
+	if paused := slices.Contains(marks, any(int64(1))) || atServer; paused != (want == queues.Pause) {
+		b.Errorf("after %s, the marks of a pause are %v, and the server's pause is %v", want, marks, atServer)
 	}
 	now := b.census(leased...)
 	for id, old := range before {
