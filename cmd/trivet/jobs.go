@@ -172,12 +172,19 @@ func jobsTable(all []queues.Job, wide bool) display.Table {
 	if failures {
 		rows.Header = []string{"ID", "NAME", "TIME", "ATTEMPTS", "ERROR", "DATA", "REF"}
 	}
+	running := len(all) > 0 && all[0].State == queues.Running
+	if running {
+		rows.Header = slices.Insert(rows.Header, 3, "WORKER")
+	}
 	for _, j := range all {
 		at := j.At
 		if j.State == queues.Failed {
 			at = cmp.Or(j.FailedAt, at)
 		}
 		row := []any{orUnknown(j.ID), orUnknown(j.Name), clockTime(at)}
+		if running {
+			row = append(row, workerOf(j))
+		}
 		if failures {
 			if !wide {
 				j.Error = display.Shorten(j.Error, errorWidth)
@@ -187,6 +194,14 @@ func jobsTable(all []queues.Job, wide bool) display.Table {
 		rows.Add(append(row, jobData(j), j.Ref)...)
 	}
 	return rows
+}
+
+// workerOf says what is known of the worker of a running job.
+func workerOf(j queues.Job) string {
+	if j.Abandoned {
+		return "gone"
+	}
+	return "may be alive"
 }
 
 func jobData(j queues.Job) string {
@@ -244,6 +259,9 @@ func printJob(out io.Writer, j queues.Job) error {
 	field("Name", j.Name)
 	field("Queue", j.Queue)
 	field("State", string(j.State))
+	if j.State == queues.Running {
+		field("Worker", workerOf(j))
+	}
 	field("Time", clockTime(j.At))
 	field("Failed", clockTime(j.FailedAt))
 	field("Finished", clockTime(j.FinishedAt))

@@ -63,6 +63,22 @@ func retryCommand() *cobra.Command {
 	})
 }
 
+func releaseCommand() *cobra.Command {
+	f := &actionFlags{queueFlags: queueFlags{state: string(queues.Running)}}
+	cmd := selectionCommand(f, queues.Release, &cobra.Command{
+		Use: "release QUEUE [ID...]", Short: "Return the running jobs of workers that are gone",
+		Long: `Put running jobs back at the head of their queue, without using up an attempt.
+
+Without IDs or --all, the command takes only the jobs whose worker is known to
+be gone. With them, it also takes jobs whose worker may be alive, and says so
+before it asks. A live worker goes on, so its job can run twice.
+"trivet peek --state running" shows what is known of each job's worker.`,
+		Example: "  trivet release celery\n  trivet release bull:mail 42\n  trivet release huey.redis.app --all",
+	})
+	cmd.Flags().Lookup("all").Usage = "also release jobs whose worker may be alive (default false)"
+	return cmd
+}
+
 func runNowCommand() *cobra.Command {
 	f := &actionFlags{queueFlags: queueFlags{state: string(queues.Delayed)}}
 	cmd := selectionCommand(f, queues.RunNow, &cobra.Command{
@@ -80,11 +96,11 @@ that cannot move all due jobs at once. That also works for huey.`,
 func deleteCommand() *cobra.Command {
 	f := &actionFlags{}
 	cmd := selectionCommand(f, queues.Delete, &cobra.Command{
-		Use: "delete QUEUE [ID...]", Short: "Delete failed, delayed or waiting jobs",
+		Use: "delete QUEUE [ID...]", Short: "Delete failed, delayed, waiting or running jobs",
 		Long:    "Permanently delete jobs with their data and logs." + selectionHelp,
 		Example: "  trivet delete bull:mail --all\n  trivet delete bull:mail 57 --state delayed",
 	})
-	addStateFlag(cmd, &f.queueFlags, queues.Failed, "which jobs to delete: failed, delayed, deferred or waiting")
+	addStateFlag(cmd, &f.queueFlags, queues.Failed, "which jobs to delete: failed, delayed, deferred, waiting or running")
 	return cmd
 }
 
@@ -95,6 +111,9 @@ func selectionCommand(f *actionFlags, action queues.Action, cmd *cobra.Command) 
 		r := queues.Request{
 			Action: action, State: queues.State(f.state), IDs: args[1:], NewData: f.data, Rate: f.rate,
 			All: f.all || f.filter != queues.Filter{}, Filter: f.filter, Limit: f.limit,
+		}
+		if action == queues.Release && len(r.IDs) == 0 {
+			r.All, r.Abandoned = true, !f.all
 		}
 		// An empty variable in a script must not select all jobs.
 		flags := cmd.Flags()

@@ -86,7 +86,7 @@ func rootCommand() *cobra.Command {
 		{"Inspect a cluster", []*cobra.Command{statusCommand(), topCommand(), doctorCommand(), checkCommand(), benchCommand(), supportCommand()}},
 		{"Work with queues", []*cobra.Command{
 			queuesCommand(), historyCommand(), peekCommand(), jobCommand(), failuresCommand(), workersCommand(), schedulersCommand(),
-			retryCommand(), runNowCommand(), deleteCommand(), moveCommand(), purgeCommand(), pauseCommand(), resumeCommand(), limitCommand(),
+			retryCommand(), releaseCommand(), runNowCommand(), deleteCommand(), moveCommand(), purgeCommand(), pauseCommand(), resumeCommand(), limitCommand(),
 		}},
 		{"Manage a cluster", []*cobra.Command{membersCommand(), transferCommand(), kubernetesCommand()}},
 		{"Back up and import data", []*cobra.Command{backupCommand(), restoreCommand(), importCommand(), droppedCommand()}},

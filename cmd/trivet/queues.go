@@ -27,8 +27,9 @@ keys, along with other lists and streams.
 IN/S and OUT/S are the jobs added and taken per second, averaged over the last
 minute. OLDEST is how long the first waiting job has been in the queue, or a
 delayed one is overdue. DRAIN estimates when the queue will be empty, if it is
-shrinking. STATUS says whether it is paused or read-only, and how much of its
-limit it has reached.`,
+shrinking. STATUS says whether it is paused or read-only, how much of its
+limit it has reached, and how many running jobs are abandoned: their worker is
+gone, and "trivet release" returns them.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			s, err := jobs.Connect(cmd.Context(), c)
@@ -80,6 +81,9 @@ func queueStatus(q queues.Queue) string {
 	var words []string
 	if q.Paused != nil && *q.Paused {
 		words = append(words, "paused")
+	}
+	if q.Abandoned != nil && *q.Abandoned > 0 {
+		words = append(words, fmt.Sprintf("%d-abandoned", *q.Abandoned))
 	}
 	if q.Limit != nil {
 		words = append(words, fmt.Sprintf("%.0f%%-full", 100*q.Limit.Used))

@@ -52,6 +52,8 @@ const (
 	Waiting, Running, Delayed, Deferred, Failed, Completed = model.Waiting, model.Running, model.Delayed, model.Deferred, model.Failed, model.Completed
 	Retry, Delete, RunNow, Move, Pause, Resume             = model.Retry, model.Delete, model.RunNow, model.Move, model.Pause, model.Resume
 
+	Release = model.Release
+
 	DeleteParents, RunParents    = model.DeleteParents, model.RunParents
 	All, Leases                  = model.All, plain.Leases
 	SampleInterval, TendInterval = model.SampleInterval, catalog.TendInterval

@@ -1,5 +1,5 @@
 // Package queues recognizes the queues of job libraries by their keys, reads their jobs, and
-// retries, deletes and moves them. The console, the CLI and the metrics all use it.
+// retries, releases, deletes and moves them. The console, the CLI and the metrics all use it.
 //
 // It is a client like any other: it only sends commands on one connection, so the user's ACL
 // applies. A [Finder] finds queues, Queue.Page reads jobs, and a [Plan] changes them.

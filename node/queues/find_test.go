@@ -53,14 +53,15 @@ func testLookup(s server) {
 	s.check(err)
 	_, err = q.Page(s.Context(), s.conn, queues.Query{State: queues.Delayed})
 	s.fails(err, queues.ErrUnsupported, "celery does not record them")
-	_, err = s.queue("queue:fast").Page(s.Context(), s.conn, queues.Query{State: queues.Running})
-	s.fails(err, queues.ErrUnsupported, "in the queue called *")
+	s.equal(s.page(s.queue("queue:fast"), queues.Query{State: queues.Running}).Total, -1)
 	s.run("RPUSH zz job", "MOVE zz 7")
 	s.nodes.Until("a page of one database has only its queue", cluster.Patience, func(ctx context.Context) bool {
 		page, err := finder.Page(ctx, s.conn, queues.ListQuery{DB: new(7), Count: 1})
 		return err == nil && len(page.Queues) == 1 && page.Queues[0].Name == "zz" && page.Next == ""
 	})
-	s.equal(s.queue("*").States, "[running delayed failed]")
+	q, err = finder.Lookup(s.Context(), s.conn.Do, 0, "sidekiq", "*")
+	s.check(err)
+	s.equal(q.States, "[running delayed failed]")
 
 	// An ID survives JSON, which a name that is not UTF-8 does not.
 	text, err := json.Marshal(s.queue("\xff\xfe"))
@@ -130,7 +131,7 @@ func testReadOnly(s server) {
 		"bull:old": "does not record its version", "bull:pro": "not that of bullmq-pro:7.1.0", "bull:new": "not that of bullmq:60.0.0",
 	} {
 		q := s.queue(name)
-		if !strings.Contains(q.ReadOnly, why) || len(q.Actions) > 0 || q.Pausable {
+		if !strings.Contains(q.ReadOnly, why) || len(q.Actions) > 0 || q.Pausable != q.PausesAtServer() {
 			s.Errorf("%s: %+v", name, q)
 		}
 		_, err := queues.NewPlan(s.Context(), s.conn, q, all(queues.Delete, queues.Waiting))

@@ -48,6 +48,7 @@ func measureAll(c *wire.Client, all []Queue, known *model.ClientList) error {
 // Workers and Drain need a list of clients; metrics have no use for them.
 func measure(q *Queue, c *wire.Client, known *model.ClientList) error {
 	c.DB = q.DB
+	model.Clients(c, known)
 	q.States, q.Actions = []State{}, map[State][]Action{}
 	busy := map[string]int64{} // waiting jobs by key
 	for _, state := range model.States {
@@ -95,6 +96,9 @@ func measure(q *Queue, c *wire.Client, known *model.ClientList) error {
 	if refine := q.Lib.Refine; refine != nil {
 		refine(c, q, busy)
 	}
+	if err := q.CountAbandoned(c); wire.Fatal(err) {
+		return err
+	}
 	if known != nil {
 		estimateDrain(q, c)
 	}
@@ -126,10 +130,10 @@ func offerActions(q *Queue) {
 	if q.ReadOnly == "" && l.IDs && l.Script == "" {
 		q.ReadOnly = q.KeptApart().Error()
 	}
+	q.Pausable = l.Pauses && q.Unpausable == "" && q.ReadOnly == "" || q.PausesAtServer() && q.Paused != nil
 	if q.ReadOnly != "" {
 		return
 	}
-	q.Pausable = l.Pauses && q.Unpausable == "" || q.PausesAtServer() && q.Paused != nil
 	for _, state := range q.States {
 		actions := slices.Clone(l.Actions[state])
 		if state == Waiting && q.Whole() {

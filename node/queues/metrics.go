@@ -21,12 +21,13 @@ import (
 )
 
 var (
-	labels      = []string{"db", "library", "queue"}
-	jobsDesc    = prometheus.NewDesc("trivet_queue_jobs", "Jobs in recognized queues, by state. Leader only.", append([]string{"state"}, labels...), nil)
-	oldestDesc  = prometheus.NewDesc("trivet_queue_oldest_seconds", "Age of the first waiting or overdue job; 0 if there is none. Leader only.", labels, nil)
-	limitDesc   = prometheus.NewDesc("trivet_queue_limit_ratio", "Fraction of its limit on waiting jobs or bytes that a queue has reached. Leader only.", labels, nil)
-	addedDesc   = prometheus.NewDesc("trivet_queue_added_total", "Jobs that entered the waiting state. Leader only.", labels, nil)
-	removedDesc = prometheus.NewDesc("trivet_queue_removed_total", "Jobs that left the waiting state. Leader only.", labels, nil)
+	labels        = []string{"db", "library", "queue"}
+	jobsDesc      = prometheus.NewDesc("trivet_queue_jobs", "Jobs in recognized queues, by state. Leader only.", append([]string{"state"}, labels...), nil)
+	oldestDesc    = prometheus.NewDesc("trivet_queue_oldest_seconds", "Age of the first waiting or overdue job; 0 if there is none. Leader only.", labels, nil)
+	abandonedDesc = prometheus.NewDesc("trivet_queue_abandoned_jobs", "Jobs whose worker is gone, among a queue's first 200 running ones. Leader only.", labels, nil)
+	limitDesc     = prometheus.NewDesc("trivet_queue_limit_ratio", "Fraction of its limit on waiting jobs or bytes that a queue has reached. Leader only.", labels, nil)
+	addedDesc     = prometheus.NewDesc("trivet_queue_added_total", "Jobs that entered the waiting state. Leader only.", labels, nil)
+	removedDesc   = prometheus.NewDesc("trivet_queue_removed_total", "Jobs that left the waiting state. Leader only.", labels, nil)
 )
 
 // maxShown bounds the queues that have metrics.
@@ -39,7 +40,7 @@ const scrapeTime = 5 * time.Second
 // prometheus.Collector. Do returns a new connection, or nil where there is nothing to show.
 //
 // If there are too many queues, each scrape looks at those that the last one has shown and at the next page of all.
-// It shows those near a limit, and those with the longest wait.
+// It shows those near a limit or with abandoned jobs, and those with the longest wait.
 type Collector struct {
 	Do     func() Do
 	finder catalog.Client
@@ -51,7 +52,7 @@ type Collector struct {
 
 // Describe implements prometheus.Collector.
 func (*Collector) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{jobsDesc, oldestDesc, limitDesc, addedDesc, removedDesc} {
+	for _, d := range []*prometheus.Desc{jobsDesc, oldestDesc, abandonedDesc, limitDesc, addedDesc, removedDesc} {
 		ch <- d
 	}
 }
@@ -73,6 +74,9 @@ func (c *Collector) Collect(ch chan<- prometheus.Metric) {
 		}
 		if q.Oldest != nil {
 			ch <- prometheus.MustNewConstMetric(oldestDesc, prometheus.GaugeValue, *q.Oldest, names...)
+		}
+		if q.Abandoned != nil {
+			ch <- prometheus.MustNewConstMetric(abandonedDesc, prometheus.GaugeValue, float64(*q.Abandoned), names...)
 		}
 		if q.Limit != nil {
 			ch <- prometheus.MustNewConstMetric(limitDesc, prometheus.GaugeValue, q.Limit.Used, names...)
@@ -111,7 +115,7 @@ func (c *Collector) choose(conn *wire.Client) (all []Queue) {
 		}
 	}
 	wait := func(q Queue) float64 {
-		if q.Limit != nil && q.Limit.Used >= model.NearLimit {
+		if q.Limit != nil && q.Limit.Used >= model.NearLimit || q.Abandoned != nil && *q.Abandoned > 0 {
 			return math.Inf(1)
 		}
 		return *cmp.Or(q.Oldest, new(float64))

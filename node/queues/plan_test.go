@@ -216,7 +216,8 @@ func testRequests(s server) {
 		{retry(func(r *queues.Request) { r.IDs = []string{"7"} }), queues.ErrNotFound, "no failed job 7"},
 		{all("explode", queues.Failed), queues.ErrInvalid, "explode"},
 		{all(queues.Delete, ""), queues.ErrInvalid, "state"},
-		{all(queues.Delete, queues.Running), queues.ErrUnsupported, "running jobs"},
+		{all(queues.Release, queues.Failed), queues.ErrUnsupported, "failed jobs"},
+		{queues.Request{Action: queues.Delete, State: queues.Failed, All: true, Abandoned: true}, queues.ErrInvalid, "abandoned"},
 		{queues.Request{Action: queues.RunNow, State: queues.Delayed, IDs: []string{"parent"}}, queues.ErrNotFound, "waits for other jobs"},
 	} {
 		_, err := queues.NewPlan(s.Context(), s.conn, s.queue("bull:mail"), c.r)

@@ -53,6 +53,7 @@ func TestOnNode(t *testing.T) {
 		{"Catalog", testCatalog}, {"Drained", testDrained}, {"ManyQueues", testManyQueues}, {"HiddenQueues", testHiddenQueues}, {"Oldest", testOldest},
 		{"LayoutsAgree", testLayoutsAgree}, {"DeadLetters", testDeadLetters}, {"ManySmallLists", testManySmallLists},
 		{"MoveToNamespace", testMoveToNamespace}, {"Results", testResults}, {"ReusedIDs", testReusedIDs},
+		{"TakenAgain", testTakenAgain}, {"CeleryTakers", testCeleryTakers}, {"RunningChild", testRunningChild},
 		{"NoPlainList", testNoPlainList}, {"SeparatorInName", testSeparatorInName}, {"SlowScan", testSlowScan}, {"Restart", testRestart},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -75,6 +75,21 @@ test('the shared row of a library opens at a state that it has', async () => {
   assert.equal(await page.locator('.tabs [aria-current]').textContent(), 'Running 1')
 })
 
+test('a poison job is deleted among the running ones, and the others are released', async () => {
+  const job = (id, name) => [['LPUSH', 'bull:crash:active', id], ['HSET', `bull:crash:${id}`, 'name', name, 'data', '{}']]
+  await run(['HSET', 'bull:crash:meta', 'version', 'bullmq:6.7.0'], ...job('1', 'poison'), ...job('2', 'bystander'), ...job('3', 'healthy'), ['SET', 'bull:crash:3:lock', 'token'])
+  await openQueue('bull:crash', 'bull:crash')
+  await see('2 abandoned')
+  await rows().filter({ hasText: 'worker is gone' }).filter({ hasText: 'poison' }).waitFor()
+  assert.deepEqual(await inspect(page), [])
+  await button('Delete: poison 1').click()
+  await confirm('Delete 1 running job of bull:crash permanently?', 'Delete 1 job', 'Deleted 1 job.')
+  await button('Release abandoned').click()
+  await see('This leaves alone 1 running job whose worker may be alive.')
+  await confirm('Release 1 abandoned job of bull:crash?', 'Release 1 job', 'Released 1 job.')
+  assert.deepEqual(await run(['LRANGE', 'bull:crash:wait', '0', '-1'], ['LRANGE', 'bull:crash:active', '0', '-1'], ['EXISTS', 'bull:crash:1']), [['2'], ['3'], 0])
+})
+
 test('failed jobs are newest first, with error, attempts, stack and log', async () => {
   await openQueue('bull:mail', 'bull:mail')
   await startsWith('45')

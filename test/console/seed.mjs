@@ -33,7 +33,7 @@ await run(
   end`, '0', `${Math.floor(now / 1000)}`],
 
   ['SADD', '_kombu.binding.celery', 'celery\x06\x16\x06\x16celery', 'reports\x06\x16\x06\x16reports'],
-  ['HSET', 'unacked', 'tag', '[{"headers":{"task":"tasks.report","id":"c1"},"body":""},"","reports"]'],
+  ['HSET', 'unacked', 'tag', '[{"headers":{"task":"tasks.report","id":"c1"},"body":""},"","reports"]'], ['ZADD', 'unacked_index', '1', 'tag'],
 
   ['RPUSH', 'uploads', ...times(30, i => `{"job": ${i}}`)],
   ['RPUSH', { base64: Buffer.from('caf\xe9', 'latin1').toString('base64') }, 'twin', 'twin', 'twin'],

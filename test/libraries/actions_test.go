@@ -22,7 +22,8 @@ import (
 // An actionLibrary is a library whose jobs trivet can retry, delete and run.
 //
 // Its program is a worker if it gets the argument "work". A job fails while the key "broken"
-// exists, and otherwise adds its ID to the set "ran". With "serve", the program reads commands, calls
+// exists, and otherwise adds its ID to the set "ran". One that can delete the key "hold" adds its ID to
+// the set "held" instead, and never ends. With "serve", the program reads commands, calls
 // the library, and prints "done" and the result:
 //
 //	add, delay   a job without retries that waits, or is due in an hour

@@ -97,6 +97,17 @@ func (p *process) ends(within time.Duration) int {
 	}
 }
 
+// kill ends the process and its children at once.
+func (p *process) kill(t *testing.T) {
+	t.Helper()
+	group, err := syscall.Getpgid(p.cmd.Process.Pid)
+	if err != nil {
+		t.Fatal(err)
+	}
+	syscall.Kill(-group, syscall.SIGKILL)
+	<-p.done
+}
+
 // stop asks the process to end, as an operator does, and fails the test unless
 // it does so by itself.
 func (p *process) stop(t *testing.T) {

@@ -13,6 +13,7 @@ function work() {
   /** @param {import('bullmq').Job} job */
   const charge = async (job) => {
     await job.log('charging');
+    if (await redis.del('hold')) await redis.sadd('held', job.id).then(() => new Promise(() => {}));
     if (await redis.exists('broken')) throw new Error(`card ${job.id} declined`);
     await redis.sadd('ran', job.id);
   };

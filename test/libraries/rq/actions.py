@@ -6,6 +6,7 @@ import sys
 from collections.abc import Callable
 from datetime import timedelta
 
+from hold import hold
 from redis import Redis
 from rq import Queue, Retry, SimpleWorker, get_current_job, suspension
 from rq.job import Job
@@ -16,6 +17,7 @@ queue = Queue('pay', connection=redis)
 
 def charge(cents: int) -> None:
     job = get_current_job()
+    hold(job.id)
     if redis.exists('broken'):
         raise ValueError(f'card {job.id} declined')
     redis.sadd('ran', job.id)

@@ -17,6 +17,7 @@ class Charge
   sidekiq_retry_in { 3600 }
 
   def perform(_cents)
+    sleep if Sidekiq.redis { |redis| redis.del('hold') == 1 && redis.sadd('held', jid) }
     raise ArgumentError, "card #{jid} declined" if Sidekiq.redis { |redis| redis.exists?('broken') }
 
     Sidekiq.redis { |redis| redis.sadd('ran', jid) }

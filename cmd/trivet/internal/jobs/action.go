@@ -27,7 +27,7 @@ type Action struct {
 }
 
 var pastTense = map[queues.Action]string{
-	queues.Retry: "retried", queues.Delete: "deleted", queues.RunNow: "queued",
+	queues.Retry: "retried", queues.Release: "released", queues.Delete: "deleted", queues.RunNow: "queued",
 	queues.Move: "moved", queues.Pause: "paused", queues.Resume: "resumed",
 }
 
@@ -46,6 +46,9 @@ func (s *Session) Look(ctx context.Context, a Action) (*change.Plan, error) {
 		return nil, fmt.Errorf("%s has no %s job %s", q.Name, r.State, strings.Join(plan.Missing, ", "))
 	case plan.Count == 0 && r.Group != "":
 		return nil, NoSuchGroup(q, r.State, r.Group)
+	}
+	if plan.Held > 0 {
+		plan.Warning += " To release such jobs, name them by ID or add --all."
 	}
 	var expected queues.Progress
 	if a.DryRun && objection == nil {

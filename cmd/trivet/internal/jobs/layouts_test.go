@@ -66,12 +66,12 @@ var layouts = map[string]layout{
 	"taskiq stream": {"taskiq", "taskiq:QUEUE", "", states("XADD taskiq:QUEUE * data "+taskiqJob, "", ""), "", onWhole},
 	"list":          {"list", "QUEUE", "", states("RPUSH QUEUE JOB", "", ""), "", onWhole},
 	"stream":        {"stream", "QUEUE", "", states("XADD QUEUE * id JOB n 1", "", ""), "", onWhole},
-	"bull":          {"bull", "bull:QUEUE", "SET bull:QUEUE:id 1", states("LPUSH bull:QUEUE:wait JOB", "", "ZADD bull:QUEUE:failed 1 JOB"), "", ""},
-	"bee-queue":     {"bee-queue", "QUEUE", "", states("LPUSH bq:QUEUE:waiting JOB", "ZADD bq:QUEUE:delayed 9e12 JOB", ""), "", ""},
-	"dramatiq":      {"dramatiq", "QUEUE", "", states("RPUSH dramatiq:QUEUE JOB", "", "ZADD dramatiq:QUEUE.XQ 1 JOB"), "HSET dramatiq:QUEUE.XQ.msgs JOB {}", "retry delete-failed"},
+	"bull":          {"bull", "bull:QUEUE", "SET bull:QUEUE:id 1", states("LPUSH bull:QUEUE:wait JOB", "", "ZADD bull:QUEUE:failed 1 JOB"), "", "pause resume"},
+	"bee-queue":     {"bee-queue", "QUEUE", "", states("LPUSH bq:QUEUE:waiting JOB", "ZADD bq:QUEUE:delayed 9e12 JOB", ""), "", "pause resume"},
+	"dramatiq":      {"dramatiq", "QUEUE", "", states("RPUSH dramatiq:QUEUE JOB", "", "ZADD dramatiq:QUEUE.XQ 1 JOB"), "HSET dramatiq:QUEUE.XQ.msgs JOB {}", "retry delete-failed pause resume"},
 	"arq":           {"arq", "QUEUE", "SET QUEUE:health-check j_complete=0", states("ZADD QUEUE 1 JOB", "", ""), "", ""},
-	"saq":           {"saq", "QUEUE", "", states("RPUSH saq:QUEUE:queued JOB", "", ""), "", ""},
-	"streaq":        {"streaq", "QUEUE:normal", "", states("XADD streaq:QUEUE:queues:normal * task_id JOB", "", ""), "", ""},
+	"saq":           {"saq", "QUEUE", "", states("RPUSH saq:QUEUE:queued JOB", "", ""), "", "pause resume"},
+	"streaq":        {"streaq", "QUEUE:normal", "", states("XADD streaq:QUEUE:queues:normal * task_id JOB", "", ""), "", "pause resume"},
 }
 
 // fill returns the words of one of a layout's commands. The first one is never a placeholder.

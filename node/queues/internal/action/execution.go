@@ -39,6 +39,8 @@ type execution struct {
 	move   *move
 	edited string // see Editor.Edit
 
+	workers *workerReview // nil unless the jobs are running
+
 	rehearsal bool           // the scripts leave out their writes
 	freed     map[string]int // children that a rehearsal would have taken off a parent, by its key
 

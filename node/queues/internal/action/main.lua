@@ -1,6 +1,13 @@
 
+local function unchanged(job)
+  if job.holder == 'hash' then
+    return redis.sha1hex(call('HGET', job.key, job.member) or '') == job.version
+  end
+  return job.version == '' or tonumber(call('ZSCORE', job.key, job.member) or '') == tonumber(job.version)
+end
+
 local function prepare(job)
-  if job.score ~= '' and tonumber(call('ZSCORE', job.key, job.member) or '') ~= tonumber(job.score) then
+  if not unchanged(job) then
     return GONE -- or it has come back since it was counted
   end
   if job.refusal ~= '' then
@@ -40,11 +47,11 @@ local ok, failure = pcall(function()
   end
   local i = 12
   while i <= #ARGV do
-    local last = i + 10 + ARGV[i + 10]
+    local last = i + 11 + ARGV[i + 11]
     local outcome = perform({
-      key = ARGV[i], part = ARGV[i + 1], holder = ARGV[i + 2], member = ARGV[i + 3], score = ARGV[i + 4],
+      key = ARGV[i], part = ARGV[i + 1], holder = ARGV[i + 2], member = ARGV[i + 3], version = ARGV[i + 4],
       to = ARGV[i + 5], push = ARGV[i + 6], body = ARGV[i + 7], refusal = ARGV[i + 8],
-      freed = ARGV[i + 9], details = {unpack(ARGV, i + 11, last)},
+      freed = ARGV[i + 9], forced = ARGV[i + 10] == 'true', details = {unpack(ARGV, i + 12, last)},
     })
     i = last + 1
     reply[#reply + 1] = outcome

@@ -45,6 +45,8 @@ function act(job)
       write('XADD', job.to, '*', unpack(fields))
     end
     return
+  elseif job.holder == 'lease' and action == 'release' then
+    return write('QUEUE', 'BACK', job.key, job.member, 'SILENT')
   end
   take(job)
   if action == 'delete' then

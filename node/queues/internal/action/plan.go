@@ -88,7 +88,7 @@ func (x *execution) takeNamed(c *wire.Client, take func([]place.Element) (int, e
 	return missing, refusal
 }
 
-var verbs = map[model.Action]string{model.Retry: "Retry", model.Delete: "Delete", model.RunNow: "Run", model.Move: "Move", model.Pause: "Pause", model.Resume: "Resume"}
+var verbs = map[model.Action]string{model.Release: "Release", model.Retry: "Retry", model.Delete: "Delete", model.RunNow: "Run", model.Move: "Move", model.Pause: "Pause", model.Resume: "Resume"}
 
 func questionFor(q *model.Queue, r model.Request, count int64) string {
 	of, rest := message.Printable(q.Name), ""
@@ -103,7 +103,11 @@ func questionFor(q *model.Queue, r model.Request, count int64) string {
 	case model.Move:
 		rest = " to " + message.Printable(r.To.Name)
 	}
-	return fmt.Sprintf("%s %s of %s%s?", verbs[r.Action], message.Plural(count, string(r.State)+" job"), of, rest)
+	kind := string(r.State)
+	if r.Abandoned {
+		kind = "abandoned"
+	}
+	return fmt.Sprintf("%s %s of %s%s?", verbs[r.Action], message.Plural(count, kind+" job"), of, rest)
 }
 
 func notFound(q *model.Queue, r model.Request, names []string) error {
@@ -133,19 +137,21 @@ func allows(q *model.Queue, r model.Request) error {
 	offered := slices.Contains(q.Actions[r.State], r.Action)
 	switch {
 	case verbs[r.Action] == "":
-		return message.Errorf(message.ErrInvalid, "action %q: use retry, delete, run, move, pause or resume", r.Action)
+		return message.Errorf(message.ErrInvalid, "action %q: use retry, release, delete, run, move, pause or resume", r.Action)
 	case r.Action == model.Retry && !revives(q, r) && !offered && q.Lib != nil && q.Lib.NoRetry != "":
 		return message.Errorf(message.ErrUnsupported, "%s", q.Lib.NoRetry)
+	case (r.Action == model.Pause || r.Action == model.Resume) && q.Pausable:
+		return nil
 	case q.ReadOnly != "" && !always && !offered:
 		return message.Errorf(message.ErrUnsupported, "%s", q.ReadOnly)
 	case (r.Action == model.Pause || r.Action == model.Resume) && q.Unpausable != "":
 		return message.Errorf(message.ErrUnsupported, "%s", q.Unpausable)
-	case (r.Action == model.Pause || r.Action == model.Resume) && !q.Pausable:
-		return message.Errorf(message.ErrUnsupported, "%s cannot be paused or resumed: that needs a queue of BullMQ, RQ or asynq, or one on trivet that has waiting jobs of its own", message.Printable(q.Name))
 	case r.Action == model.Pause || r.Action == model.Resume:
-		return nil
+		return message.Errorf(message.ErrUnsupported, "%s cannot be paused or resumed: that needs a queue of BullMQ, RQ or asynq, or one on trivet that has waiting jobs of its own", message.Printable(q.Name))
 	case r.All == (named > 0):
 		return message.Errorf(message.ErrInvalid, "name some jobs or ask for all, but not both")
+	case r.Abandoned && (!r.All || r.State != model.Running):
+		return message.Errorf(message.ErrInvalid, "abandoned only goes with all running jobs")
 	case !r.All && (r.Filter != model.Filter{} || r.Limit != 0):
 		return message.Errorf(message.ErrInvalid, "a search, a group or a limit cannot be combined with named jobs")
 	case slices.Contains(r.IDs, "") || slices.Contains(r.Refs, ""):

@@ -62,6 +62,10 @@ end
 local function take(job)
   if job.holder == 'zset' then
     write('ZREM', job.key, job.member)
+  elseif job.holder == 'set' then
+    write('SREM', job.key, job.member)
+  elseif job.holder == 'hash' then
+    write('HDEL', job.key, job.member)
   elseif job.holder == 'stream' then
     write('XDEL', job.key, job.member)
   elseif job.holder == 'lease' then
@@ -73,6 +77,7 @@ end
 
 local GONE = 0
 local NO_DATA = 'its data is missing'
+local TAKEN = 'a worker has taken it again' -- unless job.forced says that the user was warned of a live worker
 
 -- A library defines act, and setPaused if it can pause. act returns nothing, GONE, or a refusal.
 local act, setPaused

@@ -28,6 +28,10 @@ func (x *execution) reviews(c *wire.Client) (all []model.Review, err error) {
 	if q.Shares(r.State) {
 		all = append(all, reviewOwnJobs(q, r))
 	}
+	if r.State == model.Running {
+		x.workers = &workerReview{draft: x.Draft, alive: map[uint64]bool{}}
+		all = append(all, model.Review{Admit: x.workers.admit, Conclude: x.workers.conclude})
+	}
 	if r.Action == model.Delete && r.State == model.Delayed && r.All {
 		all = append(all, reviewHeldJobs(x.Place))
 	}
@@ -93,7 +97,7 @@ func reviewOwnJobs(q *model.Queue, r model.Request) model.Review {
 	return model.Review{
 		Admit: func(_ *wire.Client, batch []place.Element) ([]place.Element, error) {
 			size := len(batch)
-			batch = slices.DeleteFunc(batch, func(e place.Element) bool { return q.Lib.QueueOf(e.Text) != q.Local() })
+			batch = slices.DeleteFunc(batch, func(e place.Element) bool { return q.Lib.QueueOf(q.Entry, e.Text) != q.Local() })
 			others += int64(size - len(batch))
 			if others > 0 && !r.All {
 				return nil, message.Errorf(message.ErrNotFound, "a job that you named does not belong to %s; the queue called %s has the %s jobs of all %s queues",

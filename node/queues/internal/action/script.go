@@ -2,10 +2,12 @@ package action
 
 import (
 	"cmp"
+	"crypto/sha1"
 	_ "embed"
 	"errors"
 	"fmt"
 	"math"
+	"strconv"
 	"strings"
 	"time"
 
@@ -44,7 +46,7 @@ func (x *execution) evaluate(c *wire.Client, jobs []place.Element) ([]outcome, e
 	q, r := x.Queue, x.Request
 	key, to := q.Key, ""
 	if len(jobs) > 0 {
-		key = cmp.Or(x.Place[jobs[0].After.Source].Key, key)
+		key = cmp.Or(jobs[0].Key, x.Place[jobs[0].After.Source].Key, key)
 	}
 	if r.To != nil {
 		to = r.To.Key
@@ -67,12 +69,10 @@ func (x *execution) evaluate(c *wire.Client, jobs []place.Element) ([]outcome, e
 		now.UnixMilli(), now.UTC().Format("2006-01-02T15:04:05.000000Z"), string(cmp.Or(x.Parents, model.KeepParents)), mode, q.Namespace,
 	}
 	for _, e := range jobs {
-		s, score := x.Place[e.After.Source], ""
-		if e.Holder == place.FromSorted && !math.IsInf(e.At, 0) {
-			score = place.FormatScore(e.At)
-		}
+		s := x.Place[e.After.Source]
 		to, refusal := x.destination(e)
-		args = append(args, s.Key, s.Part, string(e.Holder), cmp.Or(e.ID, e.Text), score, to.Key, to.Command, to.Body, refusal, x.freed[q.Prefix+e.Text])
+		args = append(args, cmp.Or(e.Key, s.Key), s.Part, string(e.Holder), cmp.Or(e.ID, e.Text), versionOf(e), to.Key, to.Command, to.Body, refusal)
+		args = append(args, x.freed[q.Prefix+e.Text], strconv.FormatBool(x.workers.forces(e)))
 		more := x.detailsOf(e, to)
 		args = append(args, len(more))
 		for _, word := range more {
@@ -111,6 +111,17 @@ func (x *execution) evaluate(c *wire.Client, jobs []place.Element) ([]outcome, e
 		return outcomes, errors.New(failure)
 	}
 	return outcomes, nil
+}
+
+// versionOf returns what the script has to find unchanged: an element's score, or the digest of its value in a hash.
+func versionOf(e place.Element) string {
+	switch {
+	case e.Holder == place.FromHash:
+		return fmt.Sprintf("%x", sha1.Sum([]byte(e.Text)))
+	case e.Holder == place.FromSorted && !math.IsInf(e.At, 0):
+		return place.FormatScore(e.At)
+	}
+	return ""
 }
 
 // detailsOf returns job.details for a library's script.

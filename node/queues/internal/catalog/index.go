@@ -194,7 +194,7 @@ func (v *visit) sharesWithUnlisted(e model.Entry) bool {
 	for _, s := range slices.Concat(shared[model.Delayed], shared[model.Failed]) {
 		for _, first := range []int{0, -sample} {
 			jobs, _ := v.c.Texts("ZRANGE", s.Key, first, first+sample-1)
-			if slices.ContainsFunc(jobs, func(job string) bool { return cmp.Or(e.Lib.QueueOf(job), e.Local()) != e.Local() }) {
+			if slices.ContainsFunc(jobs, func(job string) bool { return cmp.Or(e.Lib.QueueOf(e, job), e.Local()) != e.Local() }) {
 				return true
 			}
 		}

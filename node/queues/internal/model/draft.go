@@ -14,12 +14,13 @@ type Action string
 
 // The actions.
 const (
-	Retry  Action = "retry"  // a failed job waits again
-	Delete Action = "delete" // a job is removed with all its data
-	RunNow Action = "run"    // a delayed job waits at once
-	Move   Action = "move"   // a job goes to the end of another queue
-	Pause  Action = "pause"  // workers stop taking jobs
-	Resume Action = "resume"
+	Release Action = "release" // a running job waits again, without using up an attempt
+	Retry   Action = "retry"   // a failed job waits again
+	Delete  Action = "delete"  // a job is removed with all its data
+	RunNow  Action = "run"     // a delayed job waits at once
+	Move    Action = "move"    // a job goes to the end of another queue
+	Pause   Action = "pause"   // workers stop taking jobs
+	Resume  Action = "resume"
 )
 
 // A Request names an action and its jobs. It has either All, or Refs and IDs. Pause and Resume
@@ -33,6 +34,9 @@ type Request struct {
 	Filter
 	Limit int64  `json:"limit,omitempty"` // with All, only the first so many in the order of [Page]
 	To    *Queue `json:"-"`               // for Move, from [Finder.Destination]
+
+	// Abandoned narrows All to the running jobs whose worker is gone.
+	Abandoned bool `json:"abandoned,omitempty"`
 
 	Parents Parents `json:"parents,omitempty"` // for Delete
 	// NewData replaces the data of one job that is retried. It is JSON text, in the form of [Job.Data].
@@ -72,6 +76,8 @@ type Draft struct {
 	Question string   `json:"question"`
 	Warning  string   `json:"warning,omitempty"`
 	Creates  bool     `json:"creates,omitempty"` // Move makes a list or stream that is no known queue
+	// Held counts the running jobs that Request.Abandoned leaves out, because their workers may be alive.
+	Held int64 `json:"held,omitempty"`
 	// Unrecognized counts the jobs of a Move that the destination's workers may be unable to read.
 	Unrecognized int64 `json:"unrecognized,omitempty"`
 	// Risky says that the workers of a Move's destination drop the jobs unless they are set up alike.

@@ -8,7 +8,7 @@ import (
 )
 
 // PausesAtServer reports whether it takes QUEUE PAUSE to pause a queue, because its library has no such operation.
-func (q *Queue) PausesAtServer() bool { return !q.Lib.Pauses && q.Whole() }
+func (q *Queue) PausesAtServer() bool { return !q.Lib.Pauses && !q.Lib.Polls && q.Key != "" }
 
 // Inspect sets Paused and ReadOnly, and turns a plain list the way its workers read it.
 // If only trivet could pause the queue, Paused stays nil on other servers.

@@ -31,6 +31,8 @@ type Job struct {
 	Stack    string   `json:"stack,omitempty"`
 	Log      []string `json:"log,omitempty"` // its last lines; only [Queue.Job] reads them
 
+	Abandoned bool `json:"abandoned,omitempty"` // it counts as running, but its worker is gone
+
 	FinishedAt float64         `json:"finished_at,omitempty"` // of a completed job; Unix seconds
 	Result     json.RawMessage `json:"result,omitempty"`
 	Options    json.RawMessage `json:"options,omitempty"`
@@ -145,7 +147,7 @@ func (q *Queue) DecodeAll(c *wire.Client, s State, found []place.Element, strict
 			}
 		}
 	}
-	return jobs, nil
+	return jobs, q.markAbandoned(c, s, found, jobs)
 }
 
 // Decode reads what clients have stored, which may be anything.

@@ -14,8 +14,9 @@ type Library struct {
 	Queue func(e Entry) Queue
 	// Shared returns the places that the library keeps for all queues of a namespace.
 	Shared func(namespace string) map[State]place.Place
-	// QueueOf returns the queue of a job in a shared place. A library needs it to have actions there.
-	QueueOf func(job string) string
+	// QueueOf returns the queue of a job in a shared place, or "" if the job and the queue that asks do not tell.
+	// A library needs it to have actions there.
+	QueueOf func(asking Entry, job string) string
 	// Owns reports whether a list or stream is part of a queue, if the queues' own keys and prefixes do not say that.
 	Owns func(key string) bool
 	// Bookkeeping is a regular expression for the keys without a deadline that idle workers create.
@@ -57,6 +58,8 @@ type Monitor struct {
 	Refine     func(c *wire.Client, q *Queue, waiting map[string]int64)
 	Workers    func(c *wire.Client, q *Queue, known *ClientList) ([]Worker, error)
 	Schedulers func(c *wire.Client, q *Queue) ([]Scheduler, error)
+	// Abandoned reports for each running job whether its worker is gone. In doubt it says no.
+	Abandoned func(c *wire.Client, q *Queue, running []place.Element) ([]bool, error)
 }
 
 // An Editor says how actions change a library's jobs.
@@ -67,10 +70,11 @@ type Editor struct {
 	// Script is the Lua that carries out the actions. If the queue holds whole jobs, it follows plain.lua, and may be "".
 	Script     string
 	Pauses     bool   // the script can pause and resume a queue
+	Polls      bool   // its workers read jobs without popping them, so the server cannot pause them
 	NoRetry    string // why failed jobs cannot be retried, unless the queue offers it
 	Duplicates bool   // an ID may wait twice
 	AlwaysRuns bool   // RunNow also works if the queue is otherwise read-only
-	// Requeue says how plain.lua retries or runs a job. It may refuse with a reason.
+	// Requeue says how plain.lua retries, runs or releases a job. It may refuse with a reason.
 	Requeue func(q *Queue, e place.Element) (to Push, refusal string)
 	// Edit returns what a Retry stores for a job with other data. With Requeue, that is the element's new text.
 	Edit    func(c *wire.Client, q *Queue, e place.Element, data string) (string, error)
@@ -122,7 +126,7 @@ func AfterPrefix(prefix string) func(string) (string, bool) {
 }
 
 // UsualActions are those of a library that has them all.
-var UsualActions = map[State][]Action{Waiting: {Delete}, Delayed: {RunNow, Delete}, Deferred: {Delete}, Failed: {Retry, Delete}}
+var UsualActions = map[State][]Action{Waiting: {Delete}, Running: {Release, Delete}, Delayed: {RunNow, Delete}, Deferred: {Delete}, Failed: {Retry, Delete}}
 
 func HasPrefix(prefix string) func(string) bool {
 	return func(key string) bool { return strings.HasPrefix(key, prefix) }

@@ -102,7 +102,7 @@ func (q *Queue) walk(c *wire.Client, s State, cursor string) (*place.Walker, int
 
 // sifts reports whether a list has to pick the queue's jobs from those of all queues.
 func (q *Queue) sifts(s State) bool {
-	return s != Running && q.Shares(s) && !slices.Contains(q.States, s)
+	return q.Shares(s) && !slices.Contains(q.States, s)
 }
 
 // Lists returns an error unless the jobs of a state can be listed.
@@ -144,7 +144,7 @@ func (q *Queue) scan(w *place.Walker, s State, batch int, accept func(place.Elem
 			return "", scanned, err
 		}
 		for i, e := range found {
-			own := !q.sifts(s) || q.Lib.QueueOf(e.Text) == q.Local()
+			own := !q.sifts(s) || q.Lib.QueueOf(q.Entry, e.Text) == q.Local()
 			if own && Belongs(e, &jobs[i], s) && !accept(e, &jobs[i]) {
 				return at.Cursor(), scanned, nil
 			}

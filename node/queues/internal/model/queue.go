@@ -30,6 +30,8 @@ type Queue struct {
 	Completed *int64 `json:"completed"`
 	// Deferred counts those of the Delayed jobs that wait for other jobs.
 	Deferred *int64 `json:"deferred"`
+	// Abandoned counts those of the first running jobs whose worker is gone.
+	Abandoned *int64 `json:"abandoned"`
 
 	In     *float64 `json:"in"`     // jobs a second that came to wait, over the last minute
 	Out    *float64 `json:"out"`    // and that were taken

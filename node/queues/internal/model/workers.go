@@ -41,7 +41,41 @@ type ClientList struct {
 	Takers map[string][]connection // by the escaped key that they take jobs from; nil if the server does not say
 	Err    error
 	Read   time.Time
+
+	complete bool // no node was left out
 }
+
+type clientListKey struct{}
+
+// Clients returns the list that all calls with a client share. The first call chooses it.
+func Clients(c *wire.Client, first *ClientList) *ClientList {
+	known, _ := wire.Once(c, clientListKey{}, func() (*ClientList, error) { return cmp.Or(first, &ClientList{}), nil })
+	return known
+}
+
+// Complete reports whether the list is known to have all connections, so that a worker that it lacks is not connected.
+func (l *ClientList) Complete(c *wire.Client) bool {
+	_, err := l.Connections(c)
+	return err == nil && l.complete
+}
+
+// HasName reports whether a connection has a name.
+func (l *ClientList) HasName(name string) bool {
+	return slices.ContainsFunc(l.named, func(conn connection) bool { return conn.Name == name })
+}
+
+// MayHaveTaken reports whether a connection that takes jobs from a key was already open at a time.
+func (l *ClientList) MayHaveTaken(db int, key string, at time.Time) bool {
+	const slack = 2 * time.Second // ages are whole seconds, and the time is by the worker's clock
+	if at.Add(slack).After(l.Read) {
+		return true
+	}
+	old := func(conn connection) bool { return conn.DB == db && l.Read.Add(-conn.age).Before(at.Add(slack)) }
+	return slices.ContainsFunc(l.Takers[url.QueryEscape(key)], old) || slices.ContainsFunc(l.Takers[furtherKeys], old)
+}
+
+// furtherKeys stands for the keys that CLIENT LIST has no room for.
+const furtherKeys = "*"
 
 // A Process is a worker that serves several queues.
 type Process struct {
@@ -65,6 +99,7 @@ type connection struct {
 	Name, Addr string
 	TakesWith  string
 	DB         int
+	age        time.Duration
 }
 
 // Connections returns the named connections of all nodes.
@@ -72,7 +107,13 @@ func (l *ClientList) Connections(c *wire.Client) ([]connection, error) {
 	if !l.Read.IsZero() {
 		return l.named, l.Err
 	}
-	list, err := c.Text("CLIENT", "LIST")
+	failure := c.Failure
+	list, err := c.Text("CLIENT", "LIST", "COMPLETE")
+	l.complete = list != ""
+	if !l.complete && !wire.Fatal(err) && !wire.Denied(err) { // a node is silent, or the server is not trivet
+		c.Failure = failure
+		list, err = c.Text("CLIENT", "LIST")
+	}
 	l.Err, l.Read = err, time.Now()
 	for line := range strings.Lines(list) {
 		var conn connection
@@ -84,6 +125,9 @@ func (l *ClientList) Connections(c *wire.Client) ([]connection, error) {
 				conn.Addr = strings.Clone(value)
 			case "db":
 				conn.DB, _ = strconv.Atoi(value)
+			case "age":
+				seconds, _ := strconv.Atoi(value)
+				conn.age = time.Duration(seconds) * time.Second
 			case "takes-with":
 				conn.TakesWith = strings.Clone(value)
 			case "takes-from": // it follows those

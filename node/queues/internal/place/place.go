@@ -36,7 +36,8 @@ type Source struct {
 // An Element is what a source holds of a job: the job itself, or its ID.
 type Element struct {
 	Text     string
-	ID       string  // of a stream's entry, or of a lease
+	ID       string  // of a stream's entry or of a lease, or the field of a hash
+	Key      string  // that has it, if each worker has its own
 	At       float64 // the score in a sorted set; 0 for none
 	Attempts int64   // of a lease
 
@@ -51,6 +52,8 @@ const (
 	FromFront  holder = "front" // of a list
 	FromBack   holder = "back"
 	FromSorted holder = "zset"
+	FromSet    holder = "set"
+	FromHash   holder = "hash"
 	FromStream holder = "stream"
 	FromLeases holder = "lease"
 )

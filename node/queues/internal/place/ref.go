@@ -29,7 +29,11 @@ func RefOf(e Element) Ref {
 	var h xxhash.Digest
 	h.Reset()
 	_, _ = h.Write(r.bytes()) // a Digest never fails
+	_, _ = h.WriteString(e.Key)
 	_, _ = h.WriteString(cmp.Or(e.ID, e.Text))
+	if e.Holder == FromHash { // the field may be used again
+		_, _ = h.WriteString(e.Text)
+	}
 	r.Hash = h.Sum64()
 	return r
 }

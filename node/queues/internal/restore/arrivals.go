@@ -213,7 +213,7 @@ func (j arrival) isNew(c *wire.Client) bool {
 	if !j.Lib.Restorer.ByID {
 		return true
 	}
-	if j.Shared[j.state] != nil && j.Lib.QueueOf != nil && j.Lib.QueueOf(e.Text) != j.Local() {
+	if j.Shared[j.state] != nil && j.Lib.QueueOf != nil && j.Lib.QueueOf(j.Entry, e.Text) != j.Local() {
 		return false
 	}
 	if j.command[0] == "ZADD" {

@@ -28,7 +28,7 @@ func Commands() map[string]Func {
 		"CLIENT|ID":       clientID,
 		"CLIENT|INFO":     clientInfo,
 		"CLIENT|KILL":     clientKill,
-		"CLIENT|LIST":     Everywhere(clientList, joined),
+		"CLIENT|LIST":     listEverywhere,
 		"CLIENT|NO-EVICT": clientSwitch(func(g *Gauges) *atomic.Bool { return &g.NoEvict }),
 		"CLIENT|NO-TOUCH": clientSwitch(func(g *Gauges) *atomic.Bool { return &g.NoTouch }),
 		"CLIENT|PAUSE":    Everywhere(clientPause, first),
@@ -119,6 +119,18 @@ func clientReads(c *Conn, args [][]byte) resp.Value {
 }
 
 func clientInfo(c *Conn, _ [][]byte) resp.Value { return resp.Text(c.Describe()) }
+
+// listEverywhere is CLIENT LIST. With COMPLETE it replies null rather than leave out a member that may be running.
+func listEverywhere(c *Conn, args [][]byte) resp.Value {
+	if len(args) != 3 || !resp.Is(args[2], "COMPLETE") {
+		return Everywhere(clientList, joined)(c, args)
+	}
+	others, silent := c.all.elsewhere(c.Ctx, args[:2])
+	if silent > 0 {
+		return resp.Nil
+	}
+	return joined(append([]resp.Value{clientList(c, args[:2])}, others...))
+}
 
 func clientList(c *Conn, args [][]byte) resp.Value {
 	chosen := choice{withMe: true}

@@ -219,6 +219,9 @@ func (s *sources) Note(r *command.Row, args [][]byte) {
 			names = append(names, url.QueryEscape(string(args[at])))
 		}
 	}
+	if bytes > most {
+		names = append(names, "*") // no escaped key looks like that
+	}
 	s.keys.Store(new("takes-with=" + strings.ToLower(r.Name) + " takes-from=" + strings.Join(names, ",")))
 }
 

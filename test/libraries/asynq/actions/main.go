@@ -44,6 +44,10 @@ func work(server asynq.RedisClientOpt) error {
 		RetryDelayFunc: func(int, error, *asynq.Task) time.Duration { return time.Hour },
 	}).Run(asynq.HandlerFunc(func(ctx context.Context, _ *asynq.Task) error {
 		id, _ := asynq.GetTaskID(ctx)
+		if r.Del(ctx, "hold").Val() == 1 {
+			r.SAdd(ctx, "held", id)
+			select {}
+		}
 		if r.Exists(ctx, "broken").Val() == 1 {
 			return fmt.Errorf("card %s declined", id)
 		}

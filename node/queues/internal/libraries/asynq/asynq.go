@@ -25,7 +25,7 @@ var Library = &model.Library{
 		sorted := func(part string) place.Place { return place.InSorted(prefix + part).Named(part) }
 		return model.Queue{Key: prefix + "pending", Places: map[model.State]place.Place{
 			model.Waiting:   place.InList(prefix+"pending", place.Back).Named("pending"),
-			model.Running:   place.InList(prefix+"active", place.Back),
+			model.Running:   place.InList(prefix+"active", place.Back).Named("active"),
 			model.Delayed:   slices.Concat(sorted("scheduled").Timed(place.ByScore), sorted("retry").Timed(place.ByScore)),
 			model.Failed:    place.NewestFirst(prefix + "archived").Named("archived"),
 			model.Completed: place.NewestFirst(prefix + "completed"),
@@ -35,7 +35,7 @@ var Library = &model.Library{
 	Reader: model.Reader{Decode: decodeAsynq, Reads: func(q *model.Queue, e place.Element) [][]any {
 		return [][]any{{"HGETALL", asynqPrefix(q.Name) + "t:" + e.Text}}
 	}},
-	Monitor:  model.Monitor{Workers: asynqWorkers, Inspect: model.PausedBy(func(q *model.Queue) string { return asynqPrefix(q.Name) + "paused" })},
+	Monitor:  model.Monitor{Workers: asynqWorkers, Abandoned: leasesExpired, Inspect: model.PausedBy(func(q *model.Queue) string { return asynqPrefix(q.Name) + "paused" })},
 	Editor:   model.Editor{Actions: model.UsualActions, Script: asynqLua, Pauses: true, Edit: editAsynq},
 	Restorer: asynqRestorer,
 }
@@ -120,6 +120,18 @@ func decodeAsynq(c *wire.Client, q *model.Queue, e place.Element, j *model.Job) 
 	if j.State == model.Failed && j.Error != "" { // the last attempt was not retried
 		j.Attempts++
 	}
+}
+
+// leasesExpired looks at the leases of 30 s, which a server renews while it runs their tasks.
+func leasesExpired(c *wire.Client, q *model.Queue, running []place.Element) (gone []bool, _ error) {
+	leases, err := c.CallEach(place.TextsOf(running), func(id string) [][]any {
+		return [][]any{{"ZSCORE", asynqPrefix(q.Name) + "lease", id}}
+	})
+	for _, lease := range leases {
+		end, _ := wire.Decimal(lease[0])
+		gone = append(gone, model.IsPast(end))
+	}
+	return gone, err
 }
 
 func asynqWorkers(c *wire.Client, q *model.Queue, _ *model.ClientList) ([]model.Worker, error) {

@@ -1,4 +1,5 @@
--- asynq: the effects of its Inspector's RunTask, DeleteTask, PauseQueue and UnpauseQueue.
+-- asynq: the effects of its Inspector's RunTask, DeleteTask, PauseQueue and UnpauseQueue, and of a server
+-- that returns its tasks when it shuts down.
 
 local prefix = 'asynq:{' .. queue .. '}:'
 
@@ -11,6 +12,12 @@ function act(job)
     return listed and NO_DATA or GONE
   end
   take(job)
+  if state == 'active' then
+    if not job.forced and (tonumber(call('ZSCORE', prefix .. 'lease', job.member) or 0) * 1000 > tonumber(nowMillis)) then
+      return TAKEN
+    end
+    write('ZREM', prefix .. 'lease', job.member)
+  end
   if action == 'delete' then
     write('DEL', task)
     if unique and unique ~= '' and call('GET', unique) == job.member then
@@ -21,7 +28,7 @@ function act(job)
       write('HSET', task, 'msg', job.body)
     end
     write('HSET', task, 'state', 'pending', 'pending_since', nowMillis .. '000000')
-    write('LPUSH', prefix .. 'pending', job.member)
+    write(action == 'release' and 'RPUSH' or 'LPUSH', prefix .. 'pending', job.member)
   end
 end
 

@@ -37,7 +37,7 @@ var Library = &model.Library{
 	},
 	IDs: true, StampsOnce: true, Bookkeeping: `.:.+:meta$|^bull:.+:(events|marker)$`,
 	Reader:  model.Reader{Decode: decodeBull, Reads: bullReads, Log: bullLog, Relative: bullRelative},
-	Monitor: model.Monitor{Inspect: inspectBullMQ, Refine: noteLowestPriority, Workers: bullMQWorkers, Schedulers: bullSchedulers},
+	Monitor: model.Monitor{Inspect: inspectBullMQ, Refine: noteLowestPriority, Workers: bullMQWorkers, Schedulers: bullSchedulers, Abandoned: unlocked},
 	Editor: model.Editor{
 		Actions: model.UsualActions, Script: bullMQLua, Pauses: true, Edit: model.EditWhole,
 		Reviews: model.Reviews{model.Delete: reviewFlows, model.Retry: reviewRetriedParents, model.RunNow: reviewNextRuns},
@@ -135,6 +135,26 @@ func bullMQWorkers(c *wire.Client, q *model.Queue, known *model.ClientList) (all
 		}
 	}
 	return all, err
+}
+
+// unlocked finds the jobs that BullMQ calls stalled. A worker renews its locks until it dies.
+func unlocked(c *wire.Client, q *model.Queue, running []place.Element) (gone []bool, _ error) {
+	facts, err := c.CallEach(place.TextsOf(running), func(id string) [][]any {
+		return [][]any{{"EXISTS", q.Prefix + id + ":lock"}}
+	})
+	if err != nil {
+		return nil, err
+	}
+	for i, locks := range facts {
+		var still any // a job that has just ended has no lock either
+		if locks[0] == int64(0) {
+			if still, err = c.Call("LPOS", q.Prefix+"active", running[i].Text, "RANK", -1); err != nil {
+				return nil, err
+			}
+		}
+		gone = append(gone, still != nil)
+	}
+	return gone, nil
 }
 
 func bullRelative(c *wire.Client, _ *model.Queue, key string) (k model.Kin, err error) {

@@ -1,5 +1,5 @@
--- BullMQ 5 and 6: the effects of Job.retry, Job.promote, Job.remove, Queue.pause and Queue.resume.
--- delete.go chooses parentRule, a model.Parents, and finds the children in job.details.
+-- BullMQ 5 and 6: the effects of Job.retry, Job.promote, Job.remove, Queue.pause and Queue.resume, and of
+-- the check for stalled jobs. -- delete.go chooses parentRule, a model.Parents, and finds the children in job.details.
 
 -- A Bull is one BullMQ queue. The parent of a job can be in another one.
 local Bull = {}
@@ -176,7 +176,7 @@ local function delete(job, key, parent, scheduler)
   local due = scheduler and call('ZSCORE', bull.prefix .. 'repeat', scheduler)
   if due and job.member == 'repeat:' .. scheduler .. ':' .. due then
     return 'it is the next run of a job scheduler'
-  elseif call('EXISTS', key .. ':lock') == 1 then
+  elseif job.part ~= 'active' and call('EXISTS', key .. ':lock') == 1 then
     return 'a worker has locked it'
   elseif call('EXISTS', key .. ':dependencies') == 1 and call('SCARD', key .. ':dependencies') > rehearsed(job, key) then
     return 'it has unfinished children'
@@ -194,13 +194,28 @@ local function delete(job, key, parent, scheduler)
   return leaveParent(key, parent)
 end
 
+-- deactivate takes a running job from its worker, and returns a refusal if that must not be.
+local function deactivate(job, key)
+  if not job.forced and call('EXISTS', key .. ':lock') == 1 then
+    return TAKEN
+  end
+  write('DEL', key .. ':lock')
+  write('SREM', bull.prefix .. 'stalled', job.member)
+  if bull.full and not bull.paused then -- another job may run now
+    write('ZADD', bull.prefix .. 'marker', 0, '0')
+  end
+end
+
 function act(job)
   local key = own().prefix .. job.member
   local name, priority, options, parent, scheduler, group = unpack(call('HMGET', key,
     'name', 'priority', 'opts', 'parentKey', 'rjk', 'gid'))
   priority, parent = tonumber(priority or 0) or 0, parent ~= '' and parent
   take(job)
-  if group then
+  local refusal = job.part == 'active' and deactivate(job, key)
+  if refusal then
+    return refusal
+  elseif group then
     return 'it is in a group of BullMQ Pro'
   elseif action == 'delete' then
     if not name and call('EXISTS', key) == 1 then
@@ -209,6 +224,9 @@ function act(job)
     return delete(job, key, parent, scheduler)
   elseif not name then
     return NO_DATA
+  elseif action == 'release' then
+    bull:enqueue(job.member, 'active', 0, true)
+    bull:emit('stalled', 'jobId', job.member)
   elseif action == 'retry' then
     if job.body ~= '' then
       write('HSET', key, 'data', job.body)

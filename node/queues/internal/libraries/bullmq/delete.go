@@ -72,6 +72,14 @@ func (f *flows) admit(c *wire.Client, batch []place.Element) (admitted []place.E
 	return admitted, nil
 }
 
+// obstacles returns the command that counts what keeps a selected job from being deleted.
+func (f *flows) obstacles(job string) []any {
+	if f.x.Request.State == model.Running {
+		return []any{"EXISTS", job + ":dependencies"}
+	}
+	return []any{"EXISTS", job + ":lock", job + ":dependencies"}
+}
+
 // findParents records the parents that wait for some jobs, and the ancestors that go with them.
 // Selected jobs stay if they are locked or have unfinished children, and so do their parents.
 func (f *flows) findParents(c *wire.Client, jobs []string, selected bool) error {
@@ -84,7 +92,7 @@ func (f *flows) findParents(c *wire.Client, jobs []string, selected bool) error 
 		key := parentOf[job]
 		queue, id := splitJobKey(key)
 		return [][]any{
-			{"EXISTS", job + ":lock", job + ":dependencies"}, {"SISMEMBER", key + ":dependencies", job},
+			f.obstacles(job), {"SISMEMBER", key + ":dependencies", job},
 			{"ZSCORE", queue + ":waiting-children", id}, {"SCARD", key + ":dependencies"},
 		}
 	})
@@ -152,7 +160,7 @@ func (f *flows) findChildren(c *wire.Client, p *model.Draft) error {
 	}
 	f.x.Children = map[string][]string{}
 	for _, job := range f.named {
-		family, err := finishedDescendants(c, job, taken)
+		family, err := f.finishedDescendants(c, job, taken)
 		switch {
 		case wire.Denied(err):
 			p.Warn("The children of %s stay, because you may not read them.", message.Printable(job))
@@ -170,8 +178,8 @@ func (f *flows) findChildren(c *wire.Client, p *model.Draft) error {
 }
 
 // finishedDescendants adds those that it returns to taken. It stops once it has more than MaxChildren.
-func finishedDescendants(c *wire.Client, job string, taken map[string]bool) ([]string, error) {
-	if stays, err := c.Integer("EXISTS", job+":lock", job+":dependencies"); err != nil || stays > 0 {
+func (f *flows) finishedDescendants(c *wire.Client, job string, taken map[string]bool) ([]string, error) {
+	if stays, err := c.Integer(f.obstacles(job)...); err != nil || stays > 0 {
 		return nil, err
 	}
 	family := []string{job}

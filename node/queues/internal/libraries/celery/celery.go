@@ -28,8 +28,9 @@ var Library = &model.Library{
 	Name:  celeryName,
 	Queue: celeryQueue,
 	Shared: func(namespace string) map[model.State]place.Place {
-		return map[model.State]place.Place{model.Running: place.At(namespace+"unacked", place.Front)}
+		return map[model.State]place.Place{model.Running: unacked(namespace)}
 	},
+	QueueOf:     queueOf,
 	Owns:        func(key string) bool { return strings.Contains(key, kombuSeparator) },
 	Bookkeeping: `_kombu\.binding\.|\.pidbox`,
 	Recognizer: model.Recognizer{
@@ -40,20 +41,21 @@ var Library = &model.Library{
 		Decode: decodeCelery, Outcome: celeryOutcome, ResultsApart: true,
 		NoOutcome: "; a task that has ended is found only if result_backend is this server, and you name its database unless that is the queue's",
 	},
-	Monitor: model.Monitor{Workers: model.Takers, Refine: func(_ *wire.Client, q *model.Queue, _ map[string]int64) {
+	Monitor: model.Monitor{Workers: model.Takers, Abandoned: takersGone, Refine: func(_ *wire.Client, q *model.Queue, _ map[string]int64) {
 		if l := q.Limit; l != nil && q.Waiting != nil && l.MaxJobs > 0 { // so that the alert fires even if the limit misses a separator
 			l.Used = max(l.Used, float64(*q.Waiting)/float64(l.MaxJobs))
 		}
 	}},
 	Editor: model.Editor{
-		Actions: map[model.State][]model.Action{model.Failed: {model.Retry}}, Script: celeryLua, Requeue: requeueCelery, Reviews: model.Reviews{model.Retry: reviewRetries},
+		Actions: map[model.State][]model.Action{model.Running: {model.Release, model.Delete}, model.Failed: {model.Retry}}, Script: celeryLua, Requeue: requeueCelery,
+		Reviews: model.Reviews{model.Retry: reviewRetries, model.Release: reviewRelease},
 		Edit: func(_ *wire.Client, _ *model.Queue, e place.Element, data string) (string, error) {
 			return payload.WithArguments(e.Text, data)
 		},
 	},
 	Mover: model.Mover{Format: celeryFormat, Reserves: func(to *model.Queue) bool { return to.Absent && kombuKeys.MatchString(to.Key) }},
 	Restorer: &model.Restorer{
-		ByID: true, ReusesIDs: true, Prepare: prepareCelery, Put: putCelery, Carries: isChordCommand,
+		ByID: true, ReusesIDs: true, Sources: restoreSources, Prepare: prepareCelery, Put: putCelery, Carries: isChordCommand,
 		Unbound: unbound, Find: findUnbound, Unlisted: allUnbound,
 		QueueAt: func(name string, a model.Addition) (model.Entry, bool) { return celeryQueueAt(name, a.Key, a.Job) },
 	},
@@ -180,7 +182,7 @@ func parseBinding(binding string) (name, separator string, ok bool) {
 
 // decodeCelery reads a message, or one that was fetched: it is in a list with its exchange and
 // routing key then.
-func decodeCelery(_ *wire.Client, _ *model.Queue, e place.Element, j *model.Job) {
+func decodeCelery(_ *wire.Client, q *model.Queue, e place.Element, j *model.Job) {
 	var m struct {
 		Body    string `json:"body"`
 		Headers struct {
@@ -188,6 +190,12 @@ func decodeCelery(_ *wire.Client, _ *model.Queue, e place.Element, j *model.Job)
 			Task string `json:"task"`
 			ETA  string `json:"eta"`
 		} `json:"headers"`
+	}
+	if e.Holder == place.FromHash {
+		j.ID, j.At = "", e.At // when a worker fetched it
+		if name := queueOf(q.Entry, e.Text); name != q.Local() {
+			j.Queue = name
+		}
 	}
 	var fetched []json.RawMessage
 	if json.Unmarshal([]byte(e.Text), &fetched) == nil && len(fetched) > 0 {

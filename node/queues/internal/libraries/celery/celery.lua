@@ -4,7 +4,10 @@
 local plain, away = act, false
 
 function act(job)
-  if job.holder ~= 'result' then
+  if job.holder == 'hash' then
+    plain(job)
+    return write('ZREM', job.key .. '_index', job.member)
+  elseif job.holder ~= 'result' then
     return plain(job)
   end
   local key, digest, results, home = unpack(job.details)

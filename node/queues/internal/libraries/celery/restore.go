@@ -215,6 +215,17 @@ func addMissing(p *model.Pass, key string) error {
 	return err
 }
 
+// restoreSources reads fetched tasks without their index, to which an option may have given another name.
+func restoreSources(_ *wire.Client, q *model.Queue, state model.State) (place.Place, error) {
+	switch state {
+	case model.Waiting:
+		return q.Places[state], nil
+	case model.Running:
+		return place.At(q.Namespace+"unacked", place.Front), nil
+	}
+	return nil, nil
+}
+
 func prepareCelery(p *model.Pass, q *model.Queue) error {
 	set, member := usualBinding(q.Entry)
 	if had, err := p.Then.IsMember(set, member); !had && q.Exchange == "" { // the name may have a prefix

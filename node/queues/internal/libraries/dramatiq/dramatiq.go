@@ -21,8 +21,9 @@ var Library = &model.Library{
 	IDs: true, HidesIDs: true, StampsOnce: true,
 	Recognizer: model.Recognizer{Markers: dramatiqMarkers, Guess: guessDramatiq, Exists: dramatiqExists},
 	Reader:     model.Reader{Decode: decodeDramatiq},
+	Monitor:    model.Monitor{Abandoned: heartbeatsMissed},
 	Editor: model.Editor{
-		Actions: map[model.State][]model.Action{model.Failed: {model.Retry, model.Delete}}, Script: dramatiqLua, Edit: editDramatiq,
+		Actions: map[model.State][]model.Action{model.Running: {model.Release, model.Delete}, model.Failed: {model.Retry, model.Delete}}, Script: dramatiqLua, Edit: editDramatiq,
 		Warnings: map[model.Action]string{model.Retry: "A message that is older than its actor's max_age fails again without running."},
 	},
 	Restorer: dramatiqRestorer,
@@ -59,20 +60,11 @@ func dramatiqExists(c *wire.Client, e model.Entry) (bool, error) {
 	return found, err
 }
 
-// dramatiqQueue counts as running what workers have fetched: messages stay until they are
-// acknowledged.
 func dramatiqQueue(e model.Entry) model.Queue {
 	key := cmp.Or(e.Namespace, dramatiqDefault) + e.Local()
 	return model.Queue{Key: key, Helpers: []string{key + ".DQ"}, Places: map[model.State]place.Place{
 		model.Waiting: place.At(key, place.Front),
-		model.Running: place.Computed(func(c *wire.Client) (int64, error) {
-			waiting, err := c.Length(key)
-			if err != nil {
-				return 0, err
-			}
-			all, err := c.Length(key + ".msgs")
-			return max(all-waiting, 0), err
-		}, nil),
+		model.Running: fetched(e, key),
 		model.Delayed: place.At(key+".DQ.msgs", place.Front).Timed(dramatiqDue),
 		model.Failed:  place.NewestFirst(key + ".XQ"),
 	}}
@@ -106,9 +98,10 @@ func decodeDramatiq(c *wire.Client, q *model.Queue, e place.Element, j *model.Jo
 	}
 	if j.Raw = e.Text; json.Unmarshal(payload.PythonJSON(e.Text), &m) == nil {
 		j.ID, j.Name, j.At, j.Error = m.ID, m.Actor, max(m.At, m.Options.ETA)/1000, payload.LastLine(m.Options.Traceback)
-		j.Stack, j.Attempts, j.FailedAt = m.Options.Traceback, m.Options.Retries, e.At/1000
+		j.Stack, j.Attempts = m.Options.Traceback, m.Options.Retries
 		if j.State == model.Failed { // the message is stored as it was before the last attempt
 			j.Attempts++
+			j.FailedAt = e.At / 1000
 		}
 		j.Data = payload.AsJSON(map[string]any{"args": m.Args, "kwargs": m.Kwargs})
 	}

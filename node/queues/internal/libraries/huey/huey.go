@@ -35,10 +35,10 @@ var Library = &model.Library{
 		Decode: decodeHuey, Outcome: hueyOutcome,
 		NoOutcome: "; huey records running tasks only with acks=True, drops a result once it is read, and stores None only with store_none",
 	},
-	Monitor: model.Monitor{Workers: consumers, Refine: countLeases},
+	Monitor: model.Monitor{Workers: consumers, Refine: countLeases, Abandoned: model.LeaseExpired},
 	Editor: model.Editor{
 		Actions: map[model.State][]model.Action{model.Delayed: {model.RunNow, model.Delete}}, Script: hueyLua,
-		Reviews:    model.Reviews{model.RunNow: reviewRun, model.Retry: reviewDeadLetters, model.Delete: reviewDeadLetters},
+		Reviews:    model.Reviews{model.RunNow: reviewRun, model.Retry: reviewDeadLetters, model.Delete: reviewDeadLetters, model.Release: reviewRelease},
 		AlwaysRuns: true, // also with priorities
 		Warnings:   map[model.Action]string{model.RunNow: "huey schedules a task again if it is not due."},
 		NoRetry:    noRetry,

@@ -107,6 +107,7 @@ func countLeases(c *wire.Client, q *model.Queue, _ map[string]int64) {
 		q.States = slices.DeleteFunc(q.States, func(s model.State) bool { return s == model.Running })
 		return
 	}
+	q.Actions[model.Running] = []model.Action{model.Release, model.Delete}
 	dead, err := c.Length(deadPrefix + q.Name)
 	if err != nil {
 		return
@@ -150,6 +151,18 @@ func requeueDeadLetter(q *model.Queue, e place.Element) (model.Push, string) {
 		return model.Push{Key: q.Key, Command: "ZADD", Register: []string{place.FormatScore(score)}}, ""
 	}
 	return model.Push{Key: q.Key, Command: "LPUSH"}, ""
+}
+
+// reviewRelease has a running task go back like a dead letter, but to the end that consumers take from.
+func reviewRelease(_ *wire.Client, d *model.Draft) (model.Review, error) {
+	d.Requeue = func(q *model.Queue, e place.Element) (model.Push, string) {
+		to, refusal := requeueDeadLetter(q, e)
+		if to.Command == "LPUSH" {
+			to.Command = "RPUSH"
+		}
+		return to, refusal
+	}
+	return model.Review{}, nil
 }
 
 // leasedKind returns the type of key that a running task or a dead letter came from, or "none".

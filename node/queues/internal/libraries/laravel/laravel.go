@@ -25,9 +25,10 @@ var Library = &model.Library{
 			model.Waiting: place.InList(e.Name, place.Front), model.Running: place.InSorted(e.Name + ":reserved").Timed(place.ByScore), model.Delayed: place.InSorted(e.Name + ":delayed").Timed(place.ByScore),
 		}}
 	},
-	StampsOnce: true, Reader: model.Reader{Decode: decodeLaravel},
+	StampsOnce: true, Reader: model.Reader{Decode: decodeLaravel}, Monitor: model.Monitor{Abandoned: model.LeaseExpired},
 	Editor: model.Editor{
-		Actions: map[model.State][]model.Action{model.Delayed: {model.RunNow, model.Delete}}, Script: laravelLua,
+		Actions: map[model.State][]model.Action{model.Running: {model.Release, model.Delete}, model.Delayed: {model.RunNow, model.Delete}}, Script: laravelLua,
+		Reviews: model.Reviews{model.Release: reviewRelease},
 		Requeue: func(q *model.Queue, _ place.Element) (model.Push, string) {
 			return model.Push{Key: q.Key, Command: "RPUSH"}, ""
 		},
@@ -72,14 +73,30 @@ func decodeLaravel(_ *wire.Client, _ *model.Queue, e place.Element, j *model.Job
 	}
 }
 
-// putLaravel has a reserved job wait again, without the attempt that may have been its last.
+// unreserved returns a reserved job without the attempt that may have been its last.
+func unreserved(job string) string {
+	start, end, found := payload.JSONSpan(job, "attempts")
+	if !found {
+		return job
+	}
+	attempts, _ := strconv.Atoi(job[start:end])
+	return job[:start] + strconv.Itoa(max(attempts-1, 0)) + job[end:]
+}
+
+func reviewRelease(_ *wire.Client, d *model.Draft) (model.Review, error) {
+	d.Requeue = func(q *model.Queue, e place.Element) (model.Push, string) {
+		return model.Push{Key: q.Key, Command: "LPUSH", Body: unreserved(e.Text)}, ""
+	}
+	return model.Review{}, nil
+}
+
+// putLaravel has a reserved job wait again.
 func putLaravel(p *model.Pass, q *model.Queue, j model.OldJob) (model.Decision, error) {
 	if p.Handle(q.Key + ":notify"); j.State == model.Delayed {
 		return model.Doing(j.Back())
 	}
-	if start, end, found := payload.JSONSpan(j.Text, "attempts"); found && j.State == model.Running {
-		attempts, _ := strconv.Atoi(j.Text[start:end])
-		j.Text = j.Text[:start] + strconv.Itoa(max(attempts-1, 0)) + j.Text[end:]
+	if j.State == model.Running {
+		j.Text = unreserved(j.Text)
 	}
 	return model.Doing([]any{"RPUSH", q.Key, j.Text}, []any{"RPUSH", q.Key + ":notify", 1})
 }

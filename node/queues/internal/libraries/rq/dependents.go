@@ -30,10 +30,14 @@ func (d *dependents) admit(c *wire.Client, batch []place.Element) ([]place.Eleme
 	if d.hidden {
 		return batch, nil
 	}
-	err := d.find(c, place.TextsOf(batch))
+	var ids []string
 	for _, e := range batch {
-		if d.x.Place[e.After.Source].Held || d.waiting[e.Text] != nil {
-			d.deleted[e.Text] = true
+		ids = append(ids, jobID(d.x.Request.State, e))
+	}
+	err := d.find(c, ids)
+	for i, id := range ids {
+		if d.x.Place[batch[i].After.Source].Held || d.waiting[id] != nil {
+			d.deleted[id] = true
 		}
 	}
 	if d.hidden = wire.Denied(err); d.hidden {

@@ -35,7 +35,7 @@ var Library = &model.Library{
 	},
 	IDs: true, Owns: model.HasPrefix(defaultPrefix), Bookkeeping: `^rq:(workers|queues)(:|$)`,
 	Reader:  model.Reader{Decode: decodeRQ, Reads: rqReads, Relative: rqRelative, NoOutcome: "; canceled jobs and those behind a rate limit are not shown"},
-	Monitor: model.Monitor{Workers: rqWorkers, Schedulers: rqSchedulers, Inspect: model.PausedBy(func(q *model.Queue) string { return prefixOf(q.Entry).key("suspended") })},
+	Monitor: model.Monitor{Workers: rqWorkers, Abandoned: workersGone, Schedulers: rqSchedulers, Inspect: model.PausedBy(func(q *model.Queue) string { return prefixOf(q.Entry).key("suspended") })},
 	Editor: model.Editor{
 		Actions: model.UsualActions, Script: rqLua, Pauses: true, Duplicates: true, Edit: editRQ, Reviews: model.Reviews{model.Delete: reviewDependents},
 		Warnings: map[model.Action]string{model.Pause: "RQ pauses and resumes all queues of a database that have the same key prefix. A worker that is idle at the pause still takes one job."},

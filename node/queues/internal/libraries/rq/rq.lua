@@ -32,12 +32,36 @@ end
 
 -- shared returns whether the job's data also serve a run that has begun, or another entry of the list.
 local function shared(job)
+  if ARGV[4] == 'running' then
+    return call('ZCARD', prefix .. 'executions:' .. job.id) > (job.execution and 1 or 0)
+  end
   return ARGV[4] ~= 'failed' and (call('EXISTS', prefix .. 'executions:' .. job.member) == 1 or call('ZSCORE', prefix .. 'wip:' .. name, job.member))
     or job.details[1] == 'repeats' and call('LPOS', job.key, job.member, 'RANK', 2)
 end
 
+-- identify sets job.id, and job.execution if the member has one. See executionSuffix.
+local function identify(job)
+  local id, execution = string.match(job.member, '^(.*):(' .. string.rep('%x', 32) .. ')$')
+  if ARGV[4] == 'running' and id then
+    job.id, job.execution = id, execution
+  else
+    job.id = job.member
+  end
+end
+
+local function endExecution(job)
+  local key = prefix .. 'execution:' .. job.member
+  local worker = call('HMGET', key, 'worker_name')[1]
+  write('DEL', key)
+  write('ZREM', prefix .. 'executions:' .. job.id, job.execution)
+  if present(worker) then
+    write('SREM', prefix .. 'worker:' .. worker .. ':executions', job.member)
+  end
+end
+
 function act(job)
-  local key = prefix .. 'job:' .. job.member
+  identify(job)
+  local key = prefix .. 'job:' .. job.id
   local origin, ttl, group, limited, atFront, atFrontOnRetry, ended, status = unpack(call('HMGET', key,
     'origin', 'ttl', 'group_id', 'rate_limit_key', 'enqueue_at_front', 'enqueue_at_front_on_retry', 'ended_at', 'status'))
   if present(limited) then
@@ -46,12 +70,20 @@ function act(job)
     return 'it belongs to another queue'
   end
   take(job)
-  if action == 'retry' and reused(job, status) then
+  if job.execution then
+    endExecution(job)
+  end
+  if ARGV[4] == 'running' and job.holder ~= 'zset' and status == 'queued' then
+    status = 'started' -- a worker has taken it, and was about to say so
+  end
+  if action == 'release' and origin and status ~= 'started' then
+    return GONE
+  elseif action == 'retry' and reused(job, status) then
     return 'its ID was enqueued again since it failed'
   elseif action == 'delete' and (reused(job, status) or shared(job)) then
     return
   elseif action == 'delete' then
-    return delete(job.member, key, group)
+    return delete(job.id, key, group)
   elseif not origin then
     return NO_DATA
   end
@@ -70,11 +102,11 @@ function act(job)
   else
     write('PERSIST', key)
   end
-  for _, links in ipairs({key .. ':dependents', prefix .. 'job::' .. job.member .. ':dependencies'}) do
+  for _, links in ipairs({key .. ':dependents', prefix .. 'job::' .. job.id .. ':dependencies'}) do
     write('PERSIST', links)
   end
-  local first = action == 'run' and (atFront == '1' or atFrontOnRetry == '1' and present(ended))
-  write(first and 'LPUSH' or 'RPUSH', prefix .. 'queue:' .. name, job.member)
+  local first = action == 'release' or action == 'run' and (atFront == '1' or atFrontOnRetry == '1' and present(ended))
+  write(first and 'LPUSH' or 'RPUSH', prefix .. 'queue:' .. name, job.id)
 end
 
 function setPaused(paused)

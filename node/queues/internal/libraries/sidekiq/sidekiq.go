@@ -35,10 +35,11 @@ var Library = &model.Library{
 			model.Delayed: slices.Concat(place.InSorted(namespace+"schedule").Timed(place.ByScore), place.InSorted(namespace+"retry").Timed(place.ByScore)),
 		}
 	},
-	Owns:    model.HasPrefix("queue:sq|"), // the running jobs of Sidekiq Pro
-	QueueOf: queueOf, Bookkeeping: `(^|:)(processes|queues|stat:processed|stat:failed)$`,
-	Reader: model.Reader{Decode: decodeSidekiq}, Monitor: model.Monitor{Workers: sidekiqWorkers},
-	Editor: model.Editor{Actions: model.UsualActions, Script: sidekiqLua, Requeue: requeueSidekiq, Edit: editSidekiq, Reviews: model.Reviews{model.Delete: reviewLocks}},
+	Owns:        model.HasPrefix("queue:sq|"), // the running jobs of Sidekiq Pro
+	QueueOf:     func(_ model.Entry, job string) string { return queueOf(job) },
+	Bookkeeping: `(^|:)(processes|queues|stat:processed|stat:failed)$`,
+	Reader:      model.Reader{Decode: decodeSidekiq}, Monitor: model.Monitor{Workers: sidekiqWorkers, Abandoned: heartbeatsMissed},
+	Editor: model.Editor{Actions: model.UsualActions, Script: sidekiqLua, Requeue: requeueSidekiq, Edit: editSidekiq, Reviews: model.Reviews{model.Delete: reviewLocks, model.Release: reviewRelease}},
 	Mover: model.Mover{Format: &model.Format{
 		Matches: isJob, Reroute: rerouteSidekiq, NameOf: model.AfterPrefix("queue:"), CommonKeys: true,
 		Registration: func(_ *wire.Client, q *model.Queue) ([]string, error) {
@@ -103,7 +104,7 @@ func rerouteSidekiq(job, queue string) string {
 // reviewLocks is the review of jobs that are to be deleted. A job's lock makes producers drop equal jobs for as long as it exists.
 func reviewLocks(_ *wire.Client, d *model.Draft) (model.Review, error) {
 	d.Details = func(e place.Element) []string { // for sidekiq.lua
-		if lock, _ := uniqueLock(e.Text); lock != nil {
+		if lock, _ := uniqueLock(jobOf(e)); lock != nil {
 			return append(lock, d.Queue.Namespace)
 		}
 		return nil
@@ -112,7 +113,7 @@ func reviewLocks(_ *wire.Client, d *model.Draft) (model.Review, error) {
 	return model.Review{
 		Admit: func(_ *wire.Client, batch []place.Element) ([]place.Element, error) {
 			for _, e := range batch {
-				if lock, expiring := uniqueLock(e.Text); lock != nil {
+				if lock, expiring := uniqueLock(jobOf(e)); lock != nil {
 					released++
 				} else if expiring {
 					kept++
@@ -144,36 +145,6 @@ func uniqueLock(job string) (lock []string, expiring bool) {
 	return []string{digest, payload.JSONString(job, "jid")}, false
 }
 
-// sidekiqWork has the jobs that processes say they run.
-func sidekiqWork(namespace string) place.Place {
-	return place.Computed(
-		func(c *wire.Client) (sum int64, _ error) {
-			processes, err := c.Texts("SMEMBERS", namespace+"processes")
-			for _, p := range processes {
-				busy, err := c.Text("HGET", namespace+p, "busy")
-				if err != nil && !wire.WrongType(err) {
-					return 0, err
-				}
-				n, _ := wire.Decimal(busy)
-				sum += int64(n)
-			}
-			return sum, err
-		},
-		func(c *wire.Client, n int) (all []place.Element, _ error) {
-			processes, err := c.Texts("SMEMBERS", namespace+"processes")
-			for _, p := range processes {
-				for _, suffix := range []string{":work", ":workers"} { // the key of newer versions, and of older ones
-					jobs, _ := c.Texts("HVALS", namespace+p+suffix)
-					for _, j := range jobs {
-						all = append(all, place.Element{Text: j})
-					}
-				}
-			}
-			return all[:min(len(all), n)], err
-		},
-	)
-}
-
 type sidekiqJob struct {
 	Class     string          `json:"class"`
 	Wrapped   string          `json:"wrapped"` // the class of an Active Job
@@ -191,17 +162,10 @@ type sidekiqJob struct {
 }
 
 func decodeSidekiq(c *wire.Client, q *model.Queue, e place.Element, j *model.Job) {
-	var w struct {
-		sidekiqJob
-		Payload json.RawMessage `json:"payload"` // of what a process works on: a job, or one as a string
-	}
-	_ = json.Unmarshal([]byte(e.Text), &w) // what it cannot read stays empty
-	if j.State == model.Running && len(w.Payload) > 0 {
-		var inner string
-		if json.Unmarshal(w.Payload, &inner) == nil {
-			w.Payload = json.RawMessage(inner)
-		}
-		_ = json.Unmarshal(w.Payload, &w.sidekiqJob)
+	var w sidekiqJob
+	_ = json.Unmarshal([]byte(jobOf(e)), &w) // what it cannot read stays empty
+	if j.State == model.Running {
+		e.At = 0 // that of the heartbeat
 	}
 	j.ID, j.Name, j.Data, j.Error = w.JID, cmp.Or(w.Wrapped, w.Class), w.Args, w.Error
 	j.At, j.FailedAt = cmp.Or(e.At, place.Seconds(w.Enqueued), place.Seconds(w.Created)), place.Seconds(max(w.Failed, w.Retried))
@@ -230,13 +194,15 @@ func sidekiqBacktrace(stored json.RawMessage) string {
 	return strings.Join(lines, "\n")
 }
 
+const unrecognized = "it is not a job in a format of Sidekiq that trivet recognizes"
+
 // requeueSidekiq makes the job that the buttons "Retry Now" and "Add to queue" of Sidekiq push.
 // Other fields keep their text, so that large numbers in the arguments are not rounded.
 func requeueSidekiq(q *model.Queue, e place.Element) (model.Push, string) {
 	var job sidekiqJob
 	var fields map[string]json.RawMessage
 	if json.Unmarshal([]byte(e.Text), &job) != nil || json.Unmarshal([]byte(e.Text), &fields) != nil || job.Class == "" || job.Queue == "" {
-		return model.Push{}, "it is not a job in a format of Sidekiq that trivet recognizes"
+		return model.Push{}, unrecognized
 	}
 	if job.Retries != nil { // a retry by hand does not use up an attempt
 		fields["retry_count"] = strconv.AppendInt(nil, *job.Retries-1, 10)
@@ -291,7 +257,7 @@ var sidekiqLua string
 
 func putSidekiq(_ *model.Pass, q *model.Queue, j model.OldJob) (model.Decision, error) {
 	if j.State == model.Running {
-		j.Text, j.From.Key = cmp.Or(payload.JSONString(j.Text, "payload"), payload.JSONAt(j.Text, "payload")), q.Key
+		j.Text, j.From.Key = jobOf(j.Element), q.Key
 	}
 	if j.State != model.Waiting && payload.JSONString(j.Text, "queue") != q.Local() {
 		return model.Decision{}, nil

@@ -19,6 +19,10 @@ local plain = act
 -- job.details is the lock of a job to delete.
 function act(job)
   plain(job)
+  local process = job.holder == 'hash' and string.match(job.key, '^(.*):')
+  if process and tonumber(call('HGET', process, 'busy') or 0) > 0 then
+    write('HINCRBY', process, 'busy', -1)
+  end
   if action == 'delete' and job.details[1] then
     unlock(unpack(job.details))
   end

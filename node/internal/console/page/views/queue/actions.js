@@ -7,12 +7,13 @@ import { makePlan, runPlan } from './api.js'
 /** @import { Action } from '../../action.js' */
 /** @import { Plan, Progress, Queue, State } from './api.js' */
 
-/** @typedef {{refs: string[]} | {all: true, search?: string, group?: string}} Selection */
+/** @typedef {{refs: string[]} | {all: true, abandoned?: boolean, search?: string, group?: string}} Selection */
 /** @typedef {{action: string, state?: State, limit?: number, to?: string}} Request */
 
 /** @type {Record<string, {verb: string, suffix?: string, done: string, text: string}>} */
 const wording = {
   retry: { verb: 'Retry', done: 'Retried', text: 'The jobs go back to their queue, and workers run them again.' },
+  release: { verb: 'Release', done: 'Released', text: 'The jobs go back to the head of their queue, without using up an attempt.' },
   run: { verb: 'Run', suffix: ' now', done: 'Queued', text: 'The jobs join those that wait for a worker.' },
   move: { verb: 'Move', done: 'Moved', text: 'The jobs keep their order, and go to the end of the other queue, whose workers may take them at once.' },
   delete: { verb: 'Delete', done: 'Deleted', text: 'The jobs and their data are removed. This cannot be undone.' },
@@ -57,7 +58,7 @@ export function jobAction(queue, request, changed, { limited = false, shared = f
       report('Counting jobs…')
       const plan = await makePlan(where, { ...request, ...defaults(request), to, data, limit: limit ? Number(limit) : undefined }, signal)
       if ('all' in request && request.search) plan.warning = `These have "${request.search}" in their ID, name, error, data or result. ${plan.warning ?? ''}`
-      return plan.count ? confirmJobs(request.action, plan, changed) : { title, text: 'There are no such jobs.' }
+      return plan.count ? confirmJobs(request.action, plan, changed) : { title, text: `There are no such jobs. ${plan.warning ?? ''}`.trim() }
     },
   }
 }

@@ -25,6 +25,7 @@ import { request } from '../../api.js'
  * @property {number | null} workers
  * @property {number | null} waiting
  * @property {number | null} running
+ * @property {number | null} abandoned Running jobs whose worker is gone.
  * @property {number | null} delayed
  * @property {number | null} deferred
  * @property {number | null} failed
@@ -44,6 +45,7 @@ import { request } from '../../api.js'
  * @property {unknown} data
  * @property {string} raw
  * @property {string} [queue]
+ * @property {boolean} [abandoned]
  * @property {string} [error]
  * @property {string} [stack]
  * @property {number} [failed_at]

@@ -35,6 +35,7 @@ export function jobSummary(job, state) {
     job.name && h('strong', { class: 'line' }, job.name),
     job.id && h('code', { class: 'line' }, job.id),
     !job.name && job.ref !== job.id && h('code', { class: 'line preview' }, job.raw.slice(0, 200) || '(empty)'),
+    job.abandoned && h('span', { class: 'badge candidate' }, 'worker is gone'),
     h('span', { class: 'dim' }, notes.join(' · ')),
     job.error && h('span', { class: 'line bad error' }, job.error.slice(0, 300)))
 }

@@ -119,6 +119,8 @@ export class JobList {
     const selection = refs.length ? { refs } : { all: /** @type {const} */ (true), ...filter }
     const what = refs.length ? `${count(refs.length)} selected` : filtered ? 'all matches' : 'all'
     return h('div', { class: 'buttons' },
+      what === 'all' && actions.includes('release') &&
+        button('Release abandoned', queue.denied, jobAction(queue, { action: 'release', state, all: true, abandoned: true }, this.#changed)),
       actions.map(action => button(label(action, what), queue.denied, jobAction(queue, { action, state, ...selection }, this.#changed))),
       what === 'all' && state === 'waiting' && actions.includes('delete') &&
         button('Delete first…', queue.denied, jobAction(queue, { action: 'delete', state, all: true }, this.#changed, { limited: true })))

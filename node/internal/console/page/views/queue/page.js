@@ -61,7 +61,7 @@ export function renderQueue({ queue, history, workers, jobs, refused }) {
       Boolean(queue.key) && button('Limit', refused.limit, limitAction(queue)),
       queue.pausable && button(label(toggle, 'queue'), queue.denied, queueAction(queue, toggle))),
     queue.read_only && h('p', { class: 'notice wrap', 'data-key': 'read-only' },
-      Object.keys(queue.actions).length === 0 && h('strong', {}, 'No actions are available. '), `${queue.read_only}.`),
+      Object.keys(queue.actions).length === 0 && !queue.pausable && h('strong', {}, 'No actions are available. '), `${queue.read_only}.`),
     h('dl', { class: 'facts', 'data-key': 'facts' }, facts.map(([name, value]) => h('div', {}, h('dt', {}, name), h('dd', {}, value)))),
     charts(queue, history),
     Boolean(queue.workers) && workerList(workers),

@@ -34,7 +34,10 @@ export function firstState(queue) {
  * Returns why a queue's jobs are not being worked on.
  * @param {Queue} queue
  */
-export const flags = queue => [fullness(queue.limit?.used ?? 0), queue.paused ? 'paused' : '', queue.workers === 0 && queue.waiting ? 'no workers' : ''].filter(Boolean)
+export const flags = queue => [
+  fullness(queue.limit?.used ?? 0), queue.paused ? 'paused' : '', queue.workers === 0 && queue.waiting ? 'no workers' : '',
+  queue.abandoned ? `${count(queue.abandoned)} abandoned` : '',
+].filter(Boolean)
 
 /** @param {Queue} queue */
 export const badges = queue => flags(queue).map(flag => [' ', h('span', { class: 'badge candidate' }, flag)])
