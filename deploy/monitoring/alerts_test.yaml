@@ -696,3 +696,32 @@ tests:
               description: It is probably too large for them. "trivet queues" lists it in a queue whose name ends with ":dead".
               runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetjobsetaside
       - {eval_time: 80m, alertname: TrivetJobSetAside, exp_alerts: []}
+
+  - name: a worker is gone, and jobs fail
+    interval: 1m
+    input_series:
+      - {series: 'trivet_queue_abandoned_jobs{job="t",instance="a",db="0",library="celery",queue="mail"}', values: '0x10 2x20 0x20'}
+      - {series: 'trivet_queue_abandoned_jobs{job="t",instance="a",db="0",library="rq",queue="brief"}', values: '0x10 1 1 0x40'}
+      - {series: 'trivet_queue_jobs{job="t",instance="a",state="failed",db="0",library="rq",queue="burst"}', values: '500x10 530x40'}
+      - {series: 'trivet_queue_jobs{job="t",instance="a",state="failed",db="0",library="rq",queue="few"}', values: '500x10 503x40'}
+    alert_rule_test:
+      - {eval_time: 14m, alertname: TrivetJobsAbandoned, exp_alerts: []}
+      - eval_time: 17m
+        alertname: TrivetJobsAbandoned
+        exp_alerts:
+          - exp_labels: {severity: warning, job: t, db: "0", library: celery, queue: mail}
+            exp_annotations:
+              summary: celery's queue mail has running jobs whose worker is gone
+              description: They wait until the library returns them, which can take hours. "trivet release" returns them now.
+              runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetjobsabandoned
+      - {eval_time: 40m, alertname: TrivetJobsAbandoned, exp_alerts: []}
+      - {eval_time: 9m, alertname: TrivetJobsFailing, exp_alerts: []}
+      - eval_time: 14m
+        alertname: TrivetJobsFailing
+        exp_alerts:
+          - exp_labels: {severity: warning, job: t, db: "0", library: rq, queue: burst}
+            exp_annotations:
+              summary: 30 jobs of rq's queue burst have failed for good in 15 minutes
+              description: '"trivet failures" groups them by error. Once the cause is fixed, "trivet retry" runs them again.'
+              runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetjobsfailing
+      - {eval_time: 30m, alertname: TrivetJobsFailing, exp_alerts: []}

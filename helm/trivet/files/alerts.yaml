@@ -203,6 +203,24 @@ groups:
           summary: "{{ $labels.library }}'s queue {{ $labels.queue }} is at {{ $value | humanizePercentage }} of its limit"
           description: At the limit, its producers get the error QUEUEFULL. Stop a runaway producer, add workers, or raise the limit.
           runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetqueuenearlimit
+      - alert: TrivetJobsAbandoned
+        expr: max by (namespace, job, db, library, queue) (last_over_time(trivet_queue_abandoned_jobs[2m])) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.library }}'s queue {{ $labels.queue }} has running jobs whose worker is gone"
+          description: They wait until the library returns them, which can take hours. "trivet release" returns them now.
+          runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetjobsabandoned
+      - alert: TrivetJobsFailing
+        expr: |
+          max by (namespace, job, db, library, queue) (last_over_time(trivet_queue_jobs{state="failed"}[2m]))
+            - min by (namespace, job, db, library, queue) (min_over_time(trivet_queue_jobs{state="failed"}[15m])) >= 10
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} jobs of {{ $labels.library }}'s queue {{ $labels.queue }} have failed for good in 15 minutes"
+          description: '"trivet failures" groups them by error. Once the cause is fixed, "trivet retry" runs them again.'
+          runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetjobsfailing
       - alert: TrivetJobSetAside
         expr: increase(trivet_dead_elements_total[1h]) > 0
         labels: {severity: warning}
