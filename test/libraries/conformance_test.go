@@ -53,8 +53,13 @@ var censuses = []census{
 		return []string{"php", absolute(t, "laravel/count.php")}, []string{"REDIS_CLIENT=phpredis"}
 	}},
 	{"asynq", "default eu:mail", func(t *testing.T, _ string) (_, _ []string) {
-		program := filepath.Join(t.TempDir(), "count")
-		command(t, "asynq", "go", "build", "-o", program, "./count")
+		module := t.TempDir()
+		command(t, "asynq", "cp", "-r", "go.mod", "go.sum", "count", module)
+		if *newest {
+			t.Log(command(t, module, "go", "get", "github.com/hibiken/asynq@latest"))
+		}
+		program := filepath.Join(module, "census")
+		command(t, module, "go", "build", "-o", program, "./count")
 		return []string{program}, nil
 	}},
 }

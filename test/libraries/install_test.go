@@ -4,6 +4,7 @@ package libraries
 
 import (
 	"crypto/sha256"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -12,6 +13,8 @@ import (
 
 	"github.com/trivetdb/trivet/test/internal/filelock"
 )
+
+var newest = flag.Bool("newest", false, "install the newest release of each library from PyPI, npm and Go's proxy instead of the pinned one")
 
 // A toolset is where a library was installed and how to run a program of it.
 type toolset struct {
@@ -30,6 +33,11 @@ func (s toolset) file(name string) string { return filepath.Join(s.source, name)
 // versions. It calls fill unless an earlier run has.
 func cached(t *testing.T, name string, files []string, fill func(dir string)) string {
 	t.Helper()
+	if *newest { // it may have changed since any earlier run
+		dir := t.TempDir()
+		fill(dir)
+		return dir
+	}
 	hash := sha256.New()
 	for _, f := range files {
 		content, err := os.ReadFile(f)
@@ -67,14 +75,16 @@ func cached(t *testing.T, name string, files []string, fill func(dir string)) st
 	return dir
 }
 
-// command runs a program of an installation, and fails the test with its output.
-func command(t *testing.T, dir, name string, args ...string) {
+// command runs a program of an installation, and returns its output or fails the test with it.
+func command(t *testing.T, dir, name string, args ...string) string {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), name, args...)
 	cmd.Dir = dir
-	if out, err := cmd.CombinedOutput(); err != nil {
+	out, err := cmd.CombinedOutput()
+	if err != nil {
 		t.Fatalf("%s %v: %v\n%s", name, args, err, out)
 	}
+	return string(out)
 }
 
 func absolute(t *testing.T, path string) string {

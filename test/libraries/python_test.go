@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 )
@@ -163,6 +164,20 @@ func script(tools toolset) []string { return []string{tools.bin("python"), tools
 
 func again(tools toolset) []string { return []string{tools.bin("python"), tools.file("again.py")} }
 
+// unpinned returns the packages of a file of requirements without their versions.
+func unpinned(t *testing.T, requirements string) (packages []string) {
+	text, err := os.ReadFile(requirements)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for line := range strings.Lines(string(text)) {
+		if name, _, pinned := strings.Cut(line, "=="); pinned && !strings.HasPrefix(name, "#") {
+			packages = append(packages, name)
+		}
+	}
+	return packages
+}
+
 // python installs the requirements of a library: requirements-MODE.txt where
 // there is one, else requirements.txt.
 func python(name string) func(t *testing.T, mode string) toolset {
@@ -174,7 +189,13 @@ func python(name string) func(t *testing.T, mode string) toolset {
 		}
 		home := cached(t, name, []string{requirements}, func(dir string) {
 			command(t, dir, "python3", "-m", "venv", dir)
-			command(t, dir, filepath.Join(dir, "bin", "pip"), "install", "--quiet", "--disable-pip-version-check", "-r", requirements)
+			pip, install := filepath.Join(dir, "bin", "pip"), []string{"install", "--quiet", "--disable-pip-version-check"}
+			if !*newest {
+				command(t, dir, pip, append(install, "-r", requirements)...)
+				return
+			}
+			command(t, dir, pip, append(install, unpinned(t, requirements)...)...)
+			t.Log(strings.Fields(command(t, dir, pip, "freeze")))
 		})
 		return toolset{source: source, home: home, env: []string{
 			"PYTHONPATH=" + source + ":" + absolute(t, "common"), "PYTHONDONTWRITEBYTECODE=1", "PYTHONUNBUFFERED=1",
