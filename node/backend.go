@@ -65,6 +65,9 @@ func (n *Node) Status() server.Status { return n.status.local() }
 // Members implements server.Backend.
 func (n *Node) Members(ctx context.Context) []server.Member { return n.status.members(ctx) }
 
+// Size implements server.Backend.
+func (n *Node) Size() int { return len(n.group.Members()) }
+
 // Report implements server.Backend.
 func (n *Node) Report(ctx context.Context) server.ClusterStatus { return n.status.report(ctx) }
 

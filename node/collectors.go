@@ -262,6 +262,9 @@ func (r stateReader) open() queues.Do {
 			jobs, err := r.replica.Peek(server.JobsOf(db, args[2]))
 			return r.front.QueueInfo(now, db, words[2], jobs), err
 		}
+		if v, ok := r.front.Inquire(ctx, args); ok {
+			return v, nil
+		}
 		c := fsm.Lookup(words[0])
 		if c != nil && c.Flags&spec.Container != 0 {
 			c = fsm.Lookup(words[0] + "|" + words[1])

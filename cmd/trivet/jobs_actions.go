@@ -235,8 +235,12 @@ func (f *actionFlags) act(cmd *cobra.Command, args []string, r queues.Request) e
 			}
 		}
 		plan, err := s.Look(ctx, action)
-		if errors.Is(err, queues.ErrNotFound) && len(r.IDs) > 0 && r.Action == queues.Delete && !cmd.Flags().Changed("state") {
+		unsupported := errors.Is(err, queues.ErrUnsupported) && !slices.Contains(q.Actions[r.State], r.Action)
+		if r.State == queues.Failed && r.Action == queues.Delete && !cmd.Flags().Changed("state") && (unsupported || errors.Is(err, queues.ErrNotFound)) {
 			err = fmt.Errorf("%w; for a job in another state, add --state", err)
+		}
+		if r.Action == queues.Retry && unsupported && s.HasSetAside(ctx, q) {
+			err = fmt.Errorf("%w; the jobs that trivet has set aside are in the queue %s:dead", err, q.Key)
 		}
 		if err != nil {
 			return nil, explain(actionHints, err)

@@ -73,6 +73,11 @@ func measure(q *Queue, c *wire.Client, known *model.ClientList) error {
 			q.States = append(q.States, state)
 		}
 	}
+	for _, state := range model.States {
+		if q.Shared[state] != nil && q.Places[state] == nil {
+			q.SharedID, q.SharedStates = q.AllOfNamespace().ID(), append(q.SharedStates, state)
+		}
+	}
 	if err := q.Inspect(c); err != nil && !wire.Replied(err) {
 		return err
 	}

@@ -25,6 +25,7 @@ var (
 	jobsDesc      = prometheus.NewDesc("trivet_queue_jobs", "Jobs in recognized queues, by state. Leader only.", append([]string{"state"}, labels...), nil)
 	oldestDesc    = prometheus.NewDesc("trivet_queue_oldest_seconds", "Age of the first waiting or overdue job; 0 if there is none. Leader only.", labels, nil)
 	abandonedDesc = prometheus.NewDesc("trivet_queue_abandoned_jobs", "Jobs whose worker is gone, among a queue's first 200 running ones. Leader only.", labels, nil)
+	pausedDesc    = prometheus.NewDesc("trivet_queue_paused", "1 if a queue is paused. Leader only.", labels, nil)
 	limitDesc     = prometheus.NewDesc("trivet_queue_limit_ratio", "Fraction of its limit on waiting jobs or bytes that a queue has reached. Leader only.", labels, nil)
 	addedDesc     = prometheus.NewDesc("trivet_queue_added_total", "Jobs that entered the waiting state. Leader only.", labels, nil)
 	removedDesc   = prometheus.NewDesc("trivet_queue_removed_total", "Jobs that left the waiting state. Leader only.", labels, nil)
@@ -52,7 +53,7 @@ type Collector struct {
 
 // Describe implements prometheus.Collector.
 func (*Collector) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{jobsDesc, oldestDesc, abandonedDesc, limitDesc, addedDesc, removedDesc} {
+	for _, d := range []*prometheus.Desc{jobsDesc, oldestDesc, abandonedDesc, pausedDesc, limitDesc, addedDesc, removedDesc} {
 		ch <- d
 	}
 }
@@ -77,6 +78,9 @@ func (c *Collector) Collect(ch chan<- prometheus.Metric) {
 		}
 		if q.Abandoned != nil {
 			ch <- prometheus.MustNewConstMetric(abandonedDesc, prometheus.GaugeValue, float64(*q.Abandoned), names...)
+		}
+		if isPaused(&q) {
+			ch <- prometheus.MustNewConstMetric(pausedDesc, prometheus.GaugeValue, 1, names...)
 		}
 		if q.Limit != nil {
 			ch <- prometheus.MustNewConstMetric(limitDesc, prometheus.GaugeValue, q.Limit.Used, names...)
@@ -107,7 +111,7 @@ func (c *Collector) choose(conn *wire.Client) (all []Queue) {
 	}
 	findings := map[string]model.Finding{}
 	for i, q := range page.Queues() {
-		if conn.DB = q.DB; q.Plain() && (q.MeasureLimit(conn) != nil || q.Limit == nil) {
+		if conn.DB = q.DB; q.Plain() && !isWatched(&q, conn) {
 			continue
 		}
 		if measure(&q, conn, nil) == nil {
@@ -129,6 +133,13 @@ func (c *Collector) choose(conn *wire.Client) (all []Queue) {
 	defer c.mu.Unlock()
 	c.cursor, c.shown = page.Next, shown
 	return all
+}
+
+func isPaused(q *Queue) bool { return q.Paused != nil && *q.Paused }
+
+// isWatched reports whether a plain list or stream has a limit or is paused. Others have no metrics.
+func isWatched(q *Queue, c *wire.Client) bool {
+	return q.MeasureLimit(c) == nil && q.Limit != nil || q.Inspect(c) == nil && isPaused(q)
 }
 
 // labelValue returns a queue's name, quoted if it is not valid UTF-8, which Prometheus requires, or

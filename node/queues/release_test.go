@@ -3,6 +3,8 @@ package queues_test
 import (
 	"context"
 	"fmt"
+	"io"
+	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -54,12 +56,15 @@ func (s server) fetch(queue, id string, at time.Time) {
 	s.Helper()
 	s.do("SADD", "_kombu.binding."+queue, queue+"\x06\x16\x06\x16"+queue)
 	s.do("HSET", "unacked", id, fmt.Sprintf(`[{"n":1.50,"headers":{"id":%q},"properties":{"delivery_info":{"redelivered":false}}},"",%q]`, id, queue))
-	s.do("ZADD", "unacked_index", at.Unix(), id)
+	s.do("ZADD", "unacked_index", float64(at.UnixMicro())/1e6, id)
 }
 
 func testCeleryTakers(s server) {
-	s.fetch("mail", "old", time.Now().Add(-time.Hour))
-	s.fetch("other", "foreign", time.Now().Add(-time.Hour))
+	s.fetch("mail", "before the node", time.Now().Add(-time.Hour))
+	s.fetch("mail", "old", time.Now())
+	s.fetch("mail", "second", time.Now().Add(time.Millisecond))
+	s.fetch("other", "foreign", time.Now())
+	time.Sleep(3 * time.Second) // a connection may have taken what is less old than that
 	worker := connect(s.T, s.nodes, "")
 	worker.run("BRPOP mail 0.01")
 	busy := connect(s.T, s.nodes, "") // it has more queues than CLIENT LIST shows
@@ -73,28 +78,46 @@ func testCeleryTakers(s server) {
 	s.equal(s.plan("many", releaseAbandoned).Held, 0)
 
 	plan := s.plan("mail", releaseAbandoned)
-	s.equal(plan.Held, 1)
-	s.equal(s.execute(plan).Done, 1)
-	s.equal(s.run("LRANGE mail 0 -1"), `[{"n":1.50,"headers":{"redelivered": true, "id":"old"},"properties":{"delivery_info":{"redelivered":true}}}]`)
-	s.equal(s.run("ZCARD unacked_index"), 3)
-	s.equal(s.run("HLEN unacked"), 3)
+	s.equal(plan.Held, 2)
+	s.equal(s.execute(plan).Done, 2)
+	s.equal(s.waiting("mail"), "[old second]")
+	s.equal(s.run("LINDEX mail -1"), `{"n":1.50,"headers":{"redelivered": true, "id":"old"},"properties":{"delivery_info":{"redelivered":true}}}`)
+	s.equal(s.run("ZCARD unacked_index"), 4)
+	s.equal(s.run("HLEN unacked"), 4)
 }
 
-// The workers at a node that does not answer may be alive. Those of a node that has ended are not.
-func TestSilentNode(t *testing.T) {
+// The workers of a node that is silent, down or has restarted may be alive.
+func TestWorkersOfStoppedNode(t *testing.T) {
 	t.Parallel()
 	nodes := cluster.Steady(t, 3)
-	silent := nodes.Nodes[1]
-	if nodes.Settled() == silent {
-		silent = nodes.Nodes[2]
+	leader, stopped := nodes.Settled(), nodes.Nodes[1]
+	if leader == stopped {
+		stopped = nodes.Nodes[2]
 	}
 	s := connect(t, nodes, "")
-	s.fetch("mail", "old", time.Now().Add(-time.Hour))
+	s.fetch("mail", "task", time.Now())
 	abandoned := func(context.Context) bool { return s.plan("mail", releaseAbandoned).Count == 1 }
 	nodes.Until("the task is abandoned", cluster.Patience, abandoned)
+	s.run("RPUSH plain job", "QUEUE PAUSE plain")
+	s.queue("plain")
+	s.run("DEL plain")
+	nodes.Until("the metrics show that, and a pause", cluster.Patience, func(context.Context) bool {
+		reply, err := http.Get("http://" + leader.HTTP + "/metrics")
+		s.check(err)
+		defer reply.Body.Close()
+		text, err := io.ReadAll(reply.Body)
+		s.check(err)
+		return strings.Contains(string(text), `trivet_queue_abandoned_jobs{db="0",library="celery",queue="mail"} 1`) &&
+			strings.Contains(string(text), `trivet_queue_paused{db="0",library="list",queue="plain"} 1`)
+	})
 
-	silent.Suspend()
+	stopped.Suspend()
 	s.equal(abandoned(t.Context()), false)
-	silent.Kill()
-	nodes.Until("the task is abandoned again", cluster.Patience, abandoned)
+	stopped.Kill()
+	s.equal(abandoned(t.Context()), false)
+	stopped.Start()
+	nodes.Settled()
+	s.equal(abandoned(t.Context()), false)
+	s.fetch("mail", "later", time.Now())
+	nodes.Until("a later task is abandoned", cluster.Patience, abandoned)
 }

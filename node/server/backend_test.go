@@ -314,6 +314,8 @@ func eventually(t testing.TB, what string, ok func() bool) {
 
 func (a *alone) Trouble() string { return "this test has no leader" }
 
+func (a *alone) Size() int { return 1 }
+
 func (a *alone) Ask(_ context.Context, question []byte) [][]byte {
 	var peer *Server
 	if a.set(func() { peer = a.peer }); peer == nil {

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"errors"
 	"io"
 	"maps"
@@ -96,6 +97,18 @@ var shared = []string{
 	"client|kill", "client|list", "client|pause", "client|unblock", "client|unpause",
 	"pubsub|channels", "pubsub|numpat", "pubsub|numsub", "pubsub|shardchannels", "pubsub|shardnumsub",
 	"raft|history",
+}
+
+// Inquire runs CLIENT LIST or PUBSUB NUMSUB for the node itself. It reports false for any other command.
+func (s *Server) Inquire(ctx context.Context, args [][]byte) (resp.Value, bool) {
+	r := s.table.Of(args)
+	if r == nil || r.Full != "client|list" && r.Full != "pubsub|numsub" {
+		return resp.Nil, false
+	}
+	own := &session{srv: s}
+	s.conns.OpenProxy(&own.Conn)
+	own.Ctx, own.Proxy = ctx, false // it asks the other members, too
+	return own.local(r, args), true
 }
 
 // Answer runs a command on this node's clients for another member; see Backend.Ask. That

@@ -165,6 +165,7 @@ func New(opts Options) *Server {
 		Ctx: s.ctx, Node: opts.Name, FirstID: opts.FirstID, Linearizable: opts.Linearizable, WriteTimeout: opts.WriteTimeout, GuestTime: opts.GuestTime,
 		SessionBytes: int64(unsafe.Sizeof(session{})), Memory: opts.ClientMemory, Budget: s.usage.Budget, Counts: &s.counts, Log: s.log, Backend: opts.Backend,
 		HasUser: func(name string) bool { return s.KnownUsers().Get(name) != nil },
+		Members: func() int { return s.opts.Backend.Size() }, Serving: s.serving,
 	})
 	s.pops = delivery.NewTracker(delivery.Config{Level: func() uint64 { return s.opts.Backend.Level() }, Log: s.log, Write: func(ctx context.Context, g *fsm.Group) ([]resp.Value, error) {
 		replies, _, err := opts.Backend.Write(ctx, 0, g)
@@ -223,6 +224,14 @@ func (s *Server) accept(conn net.Conn, classic bool) {
 // Drain comes before Shutdown. From now on a client that asks for a job is disconnected instead. It returns once
 // the clients are done with the jobs that they have to put back, or ctx ends.
 func (s *Server) Drain(ctx context.Context) { s.drain.run(ctx, s.conns) }
+
+// serving is client.Config.Serving.
+func (s *Server) serving() time.Duration {
+	if s.drain.on.Load() {
+		return 0
+	}
+	return time.Since(s.counts.Started)
+}
 
 // Shutdown stops accepting, and closes each connection once everything that was read from
 // it is answered. An idle connection is closed between two commands; a busy one together

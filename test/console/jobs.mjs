@@ -75,6 +75,12 @@ test('the shared row of a library opens at a state that it has', async () => {
   assert.equal(await page.locator('.tabs [aria-current]').textContent(), 'Running 1')
 })
 
+test('a queue leads to the running jobs that it shares with others', async () => {
+  await openQueue('celery reports', 'reports')
+  await tab('Running of all queues')
+  await startsWith('c1')
+})
+
 test('a poison job is deleted among the running ones, and the others are released', async () => {
   const job = (id, name) => [['LPUSH', 'bull:crash:active', id], ['HSET', `bull:crash:${id}`, 'name', name, 'data', '{}']]
   await run(['HSET', 'bull:crash:meta', 'version', 'bullmq:6.7.0'], ...job('1', 'poison'), ...job('2', 'bystander'), ...job('3', 'healthy'), ['SET', 'bull:crash:3:lock', 'token'])

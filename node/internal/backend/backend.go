@@ -100,6 +100,9 @@ type Cluster interface {
 	// Members asks all members to describe themselves.
 	Members(ctx context.Context) []Member
 
+	// Size returns the number of members, without asking them.
+	Size() int
+
 	// Report describes this node and all members, and says what is wrong.
 	Report(ctx context.Context) ClusterStatus
 

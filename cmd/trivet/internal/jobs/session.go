@@ -155,6 +155,12 @@ func (s *Session) LookupState(ctx context.Context, t Target, state queues.State)
 	return q, err
 }
 
+// HasSetAside reports whether the server has moved jobs of a queue to KEY:dead.
+func (s *Session) HasSetAside(ctx context.Context, q *queues.Queue) bool {
+	dead, err := s.finder.Of(ctx, s.do, q.DB, q.Key+":dead")
+	return err == nil && dead.Waiting != nil && *dead.Waiting > 0
+}
+
 // Namesakes returns the other databases in which a queue's library has one of the same name.
 func (s *Session) Namesakes(ctx context.Context, q *queues.Queue) (dbs []int, _ error) {
 	found, err := s.ListAll(ctx, q.Library+" "+q.Name, func(other queues.Queue) bool {

@@ -91,6 +91,9 @@ func (x *execution) seal() int64 {
 	if x.Place[0].Newest {
 		slices.Reverse(x.kept) // jobs run again in the order in which they failed
 	}
+	if x.Request.Action == model.Release {
+		slices.Reverse(x.kept) // each goes ahead of the one before
+	}
 	x.open = int64(len(x.tally.hashes))
 	return x.open
 }

@@ -146,8 +146,10 @@ func allows(q *model.Queue, r model.Request) error {
 		return message.Errorf(message.ErrUnsupported, "%s", q.ReadOnly)
 	case (r.Action == model.Pause || r.Action == model.Resume) && q.Unpausable != "":
 		return message.Errorf(message.ErrUnsupported, "%s", q.Unpausable)
+	case (r.Action == model.Pause || r.Action == model.Resume) && q.IsAll():
+		return message.Errorf(message.ErrUnsupported, "%s cannot be paused or resumed: it stands for all queues of %s, so name each of them", message.Printable(q.Name), q.Library)
 	case r.Action == model.Pause || r.Action == model.Resume:
-		return message.Errorf(message.ErrUnsupported, "%s cannot be paused or resumed: that needs a queue of BullMQ, RQ or asynq, or one on trivet that has waiting jobs of its own", message.Printable(q.Name))
+		return message.Errorf(message.ErrUnsupported, "%s cannot be paused or resumed: that needs a queue of BullMQ, RQ or asynq, or one on trivet whose workers pop their jobs", message.Printable(q.Name))
 	case r.All == (named > 0):
 		return message.Errorf(message.ErrInvalid, "name some jobs or ask for all, but not both")
 	case r.Abandoned && (!r.All || r.State != model.Running):

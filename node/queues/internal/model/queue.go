@@ -45,13 +45,17 @@ type Queue struct {
 	// LimitName is what the setting queue-limits calls this queue alone.
 	LimitName string `json:"limit_name,omitempty"`
 
-	States    []State            `json:"states"`    // whose jobs can be listed
-	Actions   map[State][]Action `json:"actions"`   // that the jobs of each state allow
-	Editable  bool               `json:"editable"`  // a Retry may change the data
-	Schedules bool               `json:"schedules"` // its library records schedulers
-	Pausable  bool               `json:"pausable"`
-	Missing   bool               `json:"missing,omitempty"`   // Finder.Of knows nothing of its key
-	ReadOnly  string             `json:"read_only,omitempty"` // why there are no actions
+	States  []State            `json:"states"`  // whose jobs can be listed
+	Actions map[State][]Action `json:"actions"` // that the jobs of each state allow
+	// SharedID is that of the queue called All, if that has the jobs of the SharedStates of this one.
+	SharedID     string  `json:"shared_id,omitempty"`
+	SharedStates []State `json:"shared_states,omitempty"`
+
+	Editable  bool   `json:"editable"`  // a Retry may change the data
+	Schedules bool   `json:"schedules"` // its library records schedulers
+	Pausable  bool   `json:"pausable"`
+	Missing   bool   `json:"missing,omitempty"`   // Finder.Of knows nothing of its key
+	ReadOnly  string `json:"read_only,omitempty"` // why there are no actions
 
 	Added, Removed float64 `json:"-"` // jobs, since the node knows the queue
 

@@ -31,6 +31,7 @@ type ByKeys struct {
 	Nests bool
 	// Drains says that the first of the keys counts even after it is drained.
 	Drains bool
+	Pauses bool // an empty queue exists while its first key is paused
 }
 
 func (r ByKeys) Recognizer() Recognizer {
@@ -62,6 +63,11 @@ func (r ByKeys) Exists(c *wire.Client, e Entry) (bool, error) {
 	found, err := c.HasAny(e.Name, r.Keys...)
 	if !found && err == nil && r.Drains {
 		found = c.Drained(r.Keys[0].Prefix + e.Name + r.Keys[0].Suffix)
+	}
+	if !found && err == nil && r.Pauses {
+		key := r.Keys[0].Prefix + e.Name + r.Keys[0].Suffix
+		found, err = c.Has("none", key)
+		found = found && c.Paused(key)
 	}
 	if !found || r.Confirm == nil {
 		return found, err

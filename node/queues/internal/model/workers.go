@@ -42,7 +42,7 @@ type ClientList struct {
 	Err    error
 	Read   time.Time
 
-	complete bool // no node was left out
+	steady time.Duration // for how long all nodes had been serving clients by then; 0 if that is not known
 }
 
 type clientListKey struct{}
@@ -53,10 +53,11 @@ func Clients(c *wire.Client, first *ClientList) *ClientList {
 	return known
 }
 
-// Complete reports whether the list is known to have all connections, so that a worker that it lacks is not connected.
-func (l *ClientList) Complete(c *wire.Client) bool {
+// SteadySince reports whether the list has the clients of all nodes, and no node has stopped since a time. Only then
+// does a missing connection say something about its worker.
+func (l *ClientList) SteadySince(c *wire.Client, at time.Time) bool {
 	_, err := l.Connections(c)
-	return err == nil && l.complete
+	return err == nil && l.steady > 0 && l.Read.Add(-l.steady).Before(at)
 }
 
 // HasName reports whether a connection has a name.
@@ -107,13 +108,7 @@ func (l *ClientList) Connections(c *wire.Client) ([]connection, error) {
 	if !l.Read.IsZero() {
 		return l.named, l.Err
 	}
-	failure := c.Failure
-	list, err := c.Text("CLIENT", "LIST", "COMPLETE")
-	l.complete = list != ""
-	if !l.complete && !wire.Fatal(err) && !wire.Denied(err) { // a node is silent, or the server is not trivet
-		c.Failure = failure
-		list, err = c.Text("CLIENT", "LIST")
-	}
+	list, err := l.fetch(c)
 	l.Err, l.Read = err, time.Now()
 	for line := range strings.Lines(list) {
 		var conn connection
@@ -139,6 +134,22 @@ func (l *ClientList) Connections(c *wire.Client) ([]connection, error) {
 		}
 	}
 	return l.named, err
+}
+
+// fetch returns the text of the list, and sets steady.
+func (l *ClientList) fetch(c *wire.Client) (string, error) {
+	failure := c.Failure
+	reply, err := c.Texts("CLIENT", "LIST", "STEADY")
+	if wire.Fatal(err) || wire.Denied(err) {
+		return "", err
+	}
+	if len(reply) == 2 && reply[0] != "0" {
+		millis, _ := strconv.Atoi(reply[0])
+		l.steady = time.Duration(millis) * time.Millisecond
+		return reply[1], nil
+	}
+	c.Failure = failure
+	return c.Text("CLIENT", "LIST") // some server is Redis, or of an older version
 }
 
 func (l *ClientList) addTaker(conn connection, keys string) {

@@ -66,11 +66,18 @@ func (c *Client) Length(key string) (int64, error) {
 
 // Drained reports whether the node remembers that jobs have left a key. Some libraries have no key at all while their workers keep up.
 func (c *Client) Drained(key string) bool {
+	removed, _ := c.queueInfo(key)["removed"].(int64)
+	return removed > 0
+}
+
+// Paused reports whether QUEUE PAUSE has paused a key.
+func (c *Client) Paused(key string) bool { return c.queueInfo(key)["paused"] != nil }
+
+func (c *Client) queueInfo(key string) map[string]any {
 	failure := c.Failure
 	v, _ := c.Call("QUEUE", "INFO", key) // Redis has no such command
 	c.Failure = failure
-	removed, _ := Pairs(v)["removed"].(int64)
-	return removed > 0
+	return Pairs(v)
 }
 
 // ErrEnough ends a call of pages early.

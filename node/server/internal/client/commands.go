@@ -120,16 +120,12 @@ func clientReads(c *Conn, args [][]byte) resp.Value {
 
 func clientInfo(c *Conn, _ [][]byte) resp.Value { return resp.Text(c.Describe()) }
 
-// listEverywhere is CLIENT LIST. With COMPLETE it replies null rather than leave out a member that may be running.
+// listEverywhere is CLIENT LIST.
 func listEverywhere(c *Conn, args [][]byte) resp.Value {
-	if len(args) != 3 || !resp.Is(args[2], "COMPLETE") {
-		return Everywhere(clientList, joined)(c, args)
+	if len(args) == 3 && resp.Is(args[2], "STEADY") {
+		return listSteady(c, args)
 	}
-	others, silent := c.all.elsewhere(c.Ctx, args[:2])
-	if silent > 0 {
-		return resp.Nil
-	}
-	return joined(append([]resp.Value{clientList(c, args[:2])}, others...))
+	return Everywhere(clientList, joined)(c, args)
 }
 
 func clientList(c *Conn, args [][]byte) resp.Value {

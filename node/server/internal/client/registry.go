@@ -42,6 +42,8 @@ type Config struct {
 	Log          *slog.Logger
 	Backend      backend.Backend // asks the other members
 	HasUser      func(name string) bool
+	Members      func() int           // of the cluster
+	Serving      func() time.Duration // for how long the node has been running; 0 once it drains
 }
 
 // A Registry has a server's listeners and connections. Any goroutine may call its methods.

@@ -77,23 +77,23 @@ func receivers(c *wire.Client, namespace, fetched string) (names []string, _ err
 	return names, err
 }
 
-// takersGone finds the messages that are older than all connections of their queue's workers. A worker that reconnects
-// forgets what it had fetched, so the connection counts and not the process.
+// takersGone finds the messages that are older than all connections of their queue's workers. A worker that
+// has reconnected looks like a new one, so this cannot tell if a node has stopped since the fetch.
 func takersGone(c *wire.Client, q *model.Queue, running []place.Element) ([]bool, error) {
 	gone, known := make([]bool, len(running)), model.Clients(c, nil)
-	if !known.Complete(c) {
-		return gone, known.Err
-	}
 	for i, e := range running {
 		names, err := receivers(c, q.Namespace, e.Text)
 		if err != nil {
 			return nil, err
 		}
 		fetchedAt := time.UnixMilli(int64(e.At * 1000))
+		if !known.SteadySince(c, fetchedAt) {
+			continue
+		}
 		held := slices.ContainsFunc(names, func(name string) bool { return known.MayHaveTaken(q.DB, q.Namespace+name, fetchedAt) })
 		gone[i] = len(names) > 0 && !held
 	}
-	return gone, nil
+	return gone, known.Err
 }
 
 // reviewRelease finds the queue of each message. It goes to the list of the highest priority, which all workers read.

@@ -15,7 +15,7 @@ import (
 var (
 	List = &model.Library{
 		Name: "list", Plain: true, Queue: plainQueue, Reader: model.Reader{Decode: decodeAny}, Restorer: &model.Restorer{},
-		Recognizer: model.ByKeys{Keys: []wire.Pattern{wire.Glob("list", "*")}}.Recognizer(),
+		Recognizer: model.ByKeys{Pauses: true, Keys: []wire.Pattern{wire.Glob("list", "*")}}.Recognizer(),
 	}
 	Stream = &model.Library{
 		Name: "stream", Plain: true, Queue: plainQueue, Reader: model.Reader{Decode: decodeAny},

@@ -2,6 +2,7 @@ package rq
 
 import (
 	"regexp"
+	"time"
 
 	"github.com/trivetdb/trivet/node/queues/internal/model"
 	"github.com/trivetdb/trivet/node/queues/internal/place"
@@ -33,6 +34,9 @@ func workersGone(c *wire.Client, q *model.Queue, running []place.Element) (gone 
 	return gone, nil
 }
 
+// reconnectTime is the longest pause between a worker's attempts to reach a node that has restarted.
+const reconnectTime = time.Minute
+
 // disconnected reports whether a worker has neither the connection with its name, nor the one on which it listens for commands.
 func disconnected(c *wire.Client, p prefix, worker string) bool {
 	if worker == "" {
@@ -43,5 +47,5 @@ func disconnected(c *wire.Client, p prefix, worker string) bool {
 		return false
 	}
 	known := model.Clients(c, nil)
-	return known.Complete(c) && !known.HasName(worker)
+	return known.SteadySince(c, time.Now().Add(-reconnectTime)) && !known.HasName(worker)
 }

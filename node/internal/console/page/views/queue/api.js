@@ -13,6 +13,8 @@ import { request } from '../../api.js'
  * @property {number} db
  * @property {string} key Empty in the row for all queues of a library.
  * @property {State[]} states
+ * @property {State[]} [shared_states] Their jobs are in the row for all queues of the library.
+ * @property {string} [shared_id] Of that row.
  * @property {Partial<Record<State, string[]>>} actions
  * @property {string} [read_only] Why the queue has no actions.
  * @property {string} [denied] Why the user may not run its actions.

@@ -68,7 +68,8 @@ export function renderQueue({ queue, history, workers, jobs, refused }) {
     queue.schedules && schedulerList(queue),
     jobFinder(queue),
     h('nav', { class: 'tabs', 'data-key': 'tabs', 'aria-label': 'States' }, queue.states.map(s =>
-      h('a', { href: link(queue, s), 'aria-current': s === state && 'true' }, `${stateNames[s]} `, h('span', { class: 'dim' }, count(queue[s]))))),
+      h('a', { href: link(queue, s), 'aria-current': s === state && 'true' }, `${stateNames[s]} `, h('span', { class: 'dim' }, count(queue[s])))),
+      queue.shared_states?.map(s => h('a', { href: link({ id: queue.shared_id ?? '' }, s) }, `${stateNames[s]} `, h('span', { class: 'dim' }, 'of all queues →')))),
     queue.library === 'celery' && (state === 'failed' || state === 'completed') && resultsChooser(queue),
     h('div', { 'data-key': 'state' }, jobs ? jobs.render(queue) : h('p', { class: 'dim empty' }, 'The jobs of this queue cannot be listed.')))
 }

@@ -9,7 +9,7 @@ import { count, span } from '../../format.js'
 export const stateNames = { waiting: 'Waiting', running: 'Running', delayed: 'Delayed', deferred: 'Deferred', failed: 'Failed', completed: 'Completed' }
 
 /**
- * @param {Queue} queue
+ * @param {{id: string}} queue
  * @param {State} [state]
  */
 export const link = (queue, state) => `#/queues/${encodeURIComponent(queue.id)}${state ? `/${state}` : ''}`
