@@ -113,7 +113,7 @@ func (p *process) kill(t *testing.T) {
 func (p *process) stop(t *testing.T) {
 	t.Helper()
 	p.cmd.Process.Signal(syscall.SIGTERM)
-	if p.ends(time.Minute) == -1 && p.running() {
+	if p.ends(2*time.Minute) == -1 && p.running() { // RQ may wait a minute for the thread that listens for commands
 		t.Errorf("%s does not stop at SIGTERM: it hangs", p.name)
 	}
 }
