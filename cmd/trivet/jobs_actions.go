@@ -69,8 +69,8 @@ func releaseCommand() *cobra.Command {
 		Use: "release QUEUE [ID...]", Short: "Return the running jobs of workers that are gone",
 		Long: `Put running jobs back at the head of their queue, without using up an attempt.
 
-Without IDs or --all, the command takes only the jobs whose worker is known to
-be gone. With them, it also takes jobs whose worker may be alive, and says so
+Without IDs or --all, the command takes only the jobs whose worker counts as
+gone. With them, it also takes jobs whose worker may be alive, and says so
 before it asks. A live worker goes on, so its job can run twice.
 "trivet peek --state running" shows what is known of each job's worker.`,
 		Example: "  trivet release celery\n  trivet release bull:mail 42\n  trivet release huey.redis.app --all",

@@ -136,6 +136,9 @@ func offerActions(q *Queue) {
 		q.ReadOnly = q.KeptApart().Error()
 	}
 	q.Pausable = l.Pauses && q.Unpausable == "" && q.ReadOnly == "" || q.PausesAtServer() && q.Paused != nil
+	if q.ReadOnly != "" && plain.HoldsDead(q) { // its library has no part in a retry
+		q.Actions[Waiting] = []Action{Retry}
+	}
 	if q.ReadOnly != "" {
 		return
 	}

@@ -86,6 +86,24 @@ func testCeleryTakers(s server) {
 	s.equal(s.run("HLEN unacked"), 4)
 }
 
+// A task keeps its priority, as far as a list for that is known to be read.
+func testReleasedPriority(s server) {
+	s.run("RPUSH steps\x06\x166 taken", "RPOP steps\x06\x166", "SADD _kombu.binding.steps steps\x06\x16\x06\x16steps")
+	for _, priority := range []int{2, 8} {
+		s.do("HSET", "unacked", priority, fmt.Sprintf(`[{"properties":{"priority":%d,"delivery_info":{}}},"","steps"]`, priority))
+		s.do("ZADD", "unacked_index", 1, priority)
+	}
+	s.act("steps", all(queues.Release, queues.Running), 2)
+	s.equal(s.run("LRANGE steps\x06\x166 0 -1"), `[{"properties":{"priority":8,"delivery_info":{"redelivered": true}}}]`)
+	s.equal(s.run("LLEN steps"), 1)
+}
+
+func testSetAsideWithPriority(s server) {
+	s.run("ZADD huey.redis.app:dead -5 task")
+	s.act("huey.redis.app:dead", all(queues.Retry, queues.Waiting), 1)
+	s.equal(s.run("ZSCORE huey.redis.app task"), -5)
+}
+
 // The workers of a node that is silent, down or has restarted may be alive.
 func TestWorkersOfStoppedNode(t *testing.T) {
 	t.Parallel()

@@ -54,6 +54,7 @@ func TestOnNode(t *testing.T) {
 		{"LayoutsAgree", testLayoutsAgree}, {"DeadLetters", testDeadLetters}, {"ManySmallLists", testManySmallLists},
 		{"MoveToNamespace", testMoveToNamespace}, {"Results", testResults}, {"ReusedIDs", testReusedIDs},
 		{"TakenAgain", testTakenAgain}, {"CeleryTakers", testCeleryTakers}, {"RunningChild", testRunningChild},
+		{"ReleasedPriority", testReleasedPriority}, {"SetAsideWithPriority", testSetAsideWithPriority},
 		{"NoPlainList", testNoPlainList}, {"SeparatorInName", testSeparatorInName}, {"SlowScan", testSlowScan}, {"Restart", testRestart},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -24,7 +24,7 @@ func (w *workplace) beginDrain(ctx context.Context) <-chan struct{} {
 // A scheduler has taken due jobs, and pushes each on a new connection. The server stops as soon as it may.
 func TestDrainServesScheduler(t *testing.T) {
 	t.Parallel()
-	const jobs = 200
+	const jobs, pushed = 1000, 200 // it gets time for all, so a slow machine manages some
 	w := newWorkplace(t, path{}, Options{})
 	w.admin.value("RPUSH due" + strings.Repeat(" job", jobs))
 	due := w.connect().value(takeDue).Elems
@@ -33,7 +33,7 @@ func TestDrainServesScheduler(t *testing.T) {
 		<-drained
 		stopped <- w.Shutdown(t.Context())
 	}()
-	for i, job := range due {
+	for i, job := range due[:pushed] {
 		k := w.connect()
 		k.ask("LPUSH jobs "+job.Str, fmt.Sprintf(":%d\r\n", i+1))
 		k.Close()

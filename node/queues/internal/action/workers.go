@@ -30,8 +30,11 @@ func (w *workerReview) admit(c *wire.Client, batch []place.Element) (admitted []
 	return admitted, nil
 }
 
-func (w *workerReview) conclude(_ *wire.Client, p *model.Draft) error {
+func (w *workerReview) conclude(c *wire.Client, p *model.Draft) error {
 	p.WarnOf(p.Held, "running job", "This leaves alone %s whose worker may be alive.")
+	if c.Restricted && p.Held > 0 {
+		p.Warn("To tell, trivet needs rights that this user lacks: access to all keys of the library, +client|list and +pubsub|numsub.")
+	}
 	effect := "A live worker goes on, so its job can run twice."
 	if p.Request.Action == model.Delete {
 		effect = "A live worker is not stopped."

@@ -44,6 +44,9 @@ func (q *Queue) CountAbandoned(c *wire.Client) error {
 		return nil
 	}
 	var count int64
+	restricted := c.Restricted
+	c.Restricted = false
+	defer func() { c.Restricted = c.Restricted || restricted }()
 	w, start := place.Walker{C: c, Place: q.Places[Running]}, c.Received
 	for left := int(min(*q.Running, sampleJobs)); left > 0 && c.Received-start < sampleBytes; {
 		found, err := w.Next(left)
@@ -66,7 +69,9 @@ func (q *Queue) CountAbandoned(c *wire.Client) error {
 			}
 		}
 	}
-	q.Abandoned = &count
+	if !c.Restricted { // or 0 would look healthy
+		q.Abandoned = &count
+	}
 	return nil
 }
 

@@ -1,7 +1,9 @@
 package celery
 
 import (
+	"cmp"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/trivetdb/trivet/node/queues/internal/model"
@@ -96,29 +98,51 @@ func takersGone(c *wire.Client, q *model.Queue, running []place.Element) ([]bool
 	return gone, known.Err
 }
 
-// reviewRelease finds the queue of each message. It goes to the list of the highest priority, which all workers read.
-func reviewRelease(_ *wire.Client, d *model.Draft) (model.Review, error) {
-	type route struct{ exchange, key string }
-	routeOf := func(e place.Element) route {
-		return route{payload.JSONString(e.Text, "1"), payload.JSONString(e.Text, "2")}
+// A route is all of a fetched message that decides its list.
+type route struct{ exchange, key, priority string }
+
+func routeOf(fetched string) route {
+	return route{payload.JSONString(fetched, "1"), payload.JSONString(fetched, "2"), payload.JSONAt(fetched, "0", "properties", "priority")}
+}
+
+// listFor returns the key of the list to which a fetched message goes back, or "". The option priority_steps is not stored, and
+// nobody would read the list of another step. So it takes the nearest one that is known to be in use.
+func listFor(c *wire.Client, q *model.Queue, fetched string) (string, error) {
+	names, err := receivers(c, q.Namespace, fetched)
+	if err != nil || len(names) != 1 {
+		return "", err
 	}
-	queues := map[route][]string{}
-	d.Requeue = func(q *model.Queue, e place.Element) (model.Push, string) {
-		task, names := payload.JSONAt(e.Text, "0"), queues[routeOf(e)]
+	priority, _ := strconv.Atoi(routeOf(fetched).priority)
+	for step := min(priority, 9); step > 0; step-- {
+		key := q.Namespace + names[0] + cmp.Or(q.Separator, kombuSeparator) + strconv.Itoa(step)
+		if used, _ := c.Has("list", key); used || c.Drained(key) {
+			return key, nil
+		}
+	}
+	return q.Namespace + names[0], nil
+}
+
+// reviewRelease finds the list of each message.
+func reviewRelease(_ *wire.Client, d *model.Draft) (model.Review, error) {
+	lists := map[route]string{}
+	d.Requeue = func(_ *model.Queue, e place.Element) (model.Push, string) {
+		task, list := payload.JSONAt(e.Text, "0"), lists[routeOf(e.Text)]
 		switch {
 		case !isTask(task):
 			return model.Push{}, "it is not a message that trivet recognizes"
-		case len(names) != 1:
+		case list == "":
 			return model.Push{}, "its exchange does not route it to exactly one queue"
 		}
 		task = flagRedelivered(task, "headers")
 		task = flagRedelivered(task, "properties", "delivery_info")
-		return model.Push{Key: q.Namespace + names[0], Command: "RPUSH", Body: task}, ""
+		return model.Push{Key: list, Command: "RPUSH", Body: task}, ""
 	}
 	return model.Review{Admit: func(c *wire.Client, batch []place.Element) (_ []place.Element, err error) {
 		for _, e := range batch {
-			if queues[routeOf(e)], err = receivers(c, d.Queue.Namespace, e.Text); err != nil {
-				return nil, err
+			if r := routeOf(e.Text); lists[r] == "" {
+				if lists[r], err = listFor(c, d.Queue, e.Text); err != nil {
+					return nil, err
+				}
 			}
 		}
 		return batch, nil

@@ -40,8 +40,11 @@ var Library = &model.Library{
 		Actions: map[model.State][]model.Action{model.Delayed: {model.RunNow, model.Delete}}, Script: hueyLua,
 		Reviews:    model.Reviews{model.RunNow: reviewRun, model.Retry: reviewDeadLetters, model.Delete: reviewDeadLetters, model.Release: reviewRelease},
 		AlwaysRuns: true, // also with priorities
-		Warnings:   map[model.Action]string{model.RunNow: "huey schedules a task again if it is not due."},
-		NoRetry:    noRetry,
+		Warnings: map[model.Action]string{
+			model.RunNow:  "huey schedules a task again if it is not due.",
+			model.Release: "A task that merely runs longer than lease_timeout also counts as abandoned, and then runs twice.",
+		},
+		NoRetry: noRetry,
 	},
 	Mover:    model.Mover{Format: hueyFormat},
 	Restorer: &model.Restorer{ByID: true, ReusesIDs: true, Keyless: true, Prepare: prepareHuey, Put: putHuey, Transient: isHueyLock},

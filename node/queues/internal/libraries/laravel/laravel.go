@@ -28,7 +28,8 @@ var Library = &model.Library{
 	StampsOnce: true, Reader: model.Reader{Decode: decodeLaravel}, Monitor: model.Monitor{Abandoned: model.LeaseExpired},
 	Editor: model.Editor{
 		Actions: map[model.State][]model.Action{model.Running: {model.Release, model.Delete}, model.Delayed: {model.RunNow, model.Delete}}, Script: laravelLua,
-		Reviews: model.Reviews{model.Release: reviewRelease},
+		Warnings: map[model.Action]string{model.Release: "A job that merely runs longer than retry_after also counts as abandoned, and then runs twice."},
+		Reviews:  model.Reviews{model.Release: reviewRelease},
 		Requeue: func(q *model.Queue, _ place.Element) (model.Push, string) {
 			return model.Push{Key: q.Key, Command: "RPUSH"}, ""
 		},

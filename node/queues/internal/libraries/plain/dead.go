@@ -15,8 +15,12 @@ func HoldsDead(q *model.Queue) bool {
 
 // Revive returns where such a job goes when it is retried: back to that key, unchanged.
 func Revive(q *model.Queue, e place.Element) (to model.Push, refusal string) {
-	if e.Holder != place.FromFront && e.Holder != place.FromBack {
-		return to, "it is not in a list"
+	key := strings.TrimSuffix(q.Key, DeadSuffix)
+	switch e.Holder {
+	case place.FromFront, place.FromBack:
+		return model.Push{Key: key, Command: "LPUSH"}, ""
+	case place.FromSorted:
+		return model.Push{Key: key, Command: "ZADD", Register: []string{place.FormatScore(e.At), ""}}, ""
 	}
-	return model.Push{Key: strings.TrimSuffix(q.Key, DeadSuffix), Command: "LPUSH"}, ""
+	return to, "it is not in a list or sorted set"
 }

@@ -38,7 +38,10 @@ var Library = &model.Library{
 	Monitor: model.Monitor{Workers: rqWorkers, Abandoned: workersGone, Schedulers: rqSchedulers, Inspect: model.PausedBy(func(q *model.Queue) string { return prefixOf(q.Entry).key("suspended") })},
 	Editor: model.Editor{
 		Actions: model.UsualActions, Script: rqLua, Pauses: true, Duplicates: true, Edit: editRQ, Reviews: model.Reviews{model.Delete: reviewDependents},
-		Warnings: map[model.Action]string{model.Pause: "RQ pauses and resumes all queues of a database that have the same key prefix. A worker that is idle at the pause still takes one job."},
+		Warnings: map[model.Action]string{
+			model.Release: "A work horse can outlive its worker, and its job then runs twice.",
+			model.Pause:   "RQ pauses and resumes all queues of a database that have the same key prefix. A worker that is idle at the pause still takes one job.",
+		},
 	},
 	Restorer: rqRestorer,
 }
