@@ -13,7 +13,7 @@ import (
 func (s *Store) Bytes() int64 {
 	n := s.Keys.Bytes()
 	if level.CodeSize.On(s.Level) {
-		n += s.Scripts.Bytes + s.Functions.Bytes
+		n += s.Scripts.Size(s.Level) + s.Functions.Bytes
 	}
 	return int64(n)
 }
@@ -66,7 +66,7 @@ func (g *gauges) Short(r limits.Resource) bool {
 
 func (g *gauges) Used(r limits.Resource) int64 {
 	if r == limits.DiskSpace { // scripts have their own limit, and are cached even if their request is refused
-		return (*Store)(g).Bytes() - int64(g.Scripts.Bytes) + g.Transit.Bytes
+		return (*Store)(g).Bytes() - int64(g.Scripts.Size(g.Level)) + g.Transit.Bytes
 	}
 	return int64(g.Keys.Pinned())
 }

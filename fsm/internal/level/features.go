@@ -103,5 +103,6 @@ var (
 	Drains        = since(6, nodes, "A node that is stopping hands out no more jobs.")
 	Pauses        = since(6, nodes, "QUEUE PAUSE and QUEUE RESUME exist.")
 	DeliveryLimit = since(6, nodes, "An element that clients keep failing to receive moves to `KEY:dead`.")
+	ManyScripts   = since(6, writes, "SCRIPT LOAD takes four times as many scripts.")
 	OwnUsers      = since(6, writes, "A restore or a link takes users only if it is asked to, and never turns off the configured password or protected mode.")
 )

@@ -54,8 +54,8 @@ func (k *Keeper) Keep(args [][]byte) {
 		k.meter.Spend(steps)
 	}
 	if load {
-		s.Scripts.Load(&s.Keys.Undo, sha, body, cache.FormAt(s.Level, true))
+		s.Scripts.Load(&s.Keys.Undo, sha, body, cache.FormAt(s.Level, true), s.Level)
 	} else {
-		_, _ = s.Scripts.Remember(&s.Keys.Undo, sha, body, false, cache.FormAt(s.Level, true))
+		_, _ = s.Scripts.Remember(&s.Keys.Undo, sha, body, false, cache.FormAt(s.Level, true), s.Level)
 	}
 }

@@ -145,7 +145,7 @@ func evalBody(tx *exec.Tx, sha, body string, keys, argv [][]byte, readOnly bool)
 		p, err = tx.Store().Scripts.Compile(sha, body, scriptForm(tx))
 	} else {
 		tx.Allocate(keyspace.UndoBytes + keyspace.CopyBytes)
-		p, err = tx.Store().Scripts.Remember(&tx.Store().Keys.Undo, sha, body, false, scriptForm(tx))
+		p, err = tx.Store().Scripts.Remember(&tx.Store().Keys.Undo, sha, body, false, scriptForm(tx), tx.Store().Level)
 	}
 	if err != nil {
 		return resp.Err(err.Error())
@@ -173,7 +173,7 @@ func scriptLoad(tx *exec.Tx, args [][]byte) resp.Value {
 		return errs.OOM
 	}
 	chargeCompile(tx, sha, body)
-	if fail := tx.Store().Scripts.Load(&tx.Store().Keys.Undo, sha, body, scriptForm(tx)); fail.IsError() {
+	if fail := tx.Store().Scripts.Load(&tx.Store().Keys.Undo, sha, body, scriptForm(tx), tx.Store().Level); fail.IsError() {
 		return fail
 	}
 	return resp.Str(sha)
@@ -185,7 +185,7 @@ func scriptKeep(tx *exec.Tx, args [][]byte) resp.Value {
 	body := string(args[1])
 	sha := lua.Sum(body)
 	chargeCompile(tx, sha, body)
-	if _, err := tx.Store().Scripts.Remember(&tx.Store().Keys.Undo, sha, body, false, scriptForm(tx)); err != nil {
+	if _, err := tx.Store().Scripts.Remember(&tx.Store().Keys.Undo, sha, body, false, scriptForm(tx), tx.Store().Level); err != nil {
 		return resp.Err(err.Error())
 	}
 	return resp.OK

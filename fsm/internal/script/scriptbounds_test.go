@@ -153,9 +153,35 @@ func TestCompilationIsBounded(t *testing.T) {
 	}
 }
 
+// From level 6 on more scripts can be loaded than a node keeps compiled.
+func TestManyScripts(t *testing.T) {
+	m := boundedMachine(t)
+	script := func(i int) string { return fmt.Sprintf("return %d --%s", i, strings.Repeat("x", 1000)) }
+	loaded := 0
+	for !m.DoSub(1, "SCRIPT|LOAD", script(loaded)).IsError() {
+		loaded++
+	}
+	m.Do(1, "EVAL", script(loaded), "0")
+	scripts, compiled := &fsmtest.StoreOf(m.State).Scripts, 0
+	for i := range loaded + 1 {
+		if v := m.Do(1, "EVALSHA", lua.Sum(script(i)), "0"); v.Int != int64(i) || v.IsError() {
+			t.Fatalf("script %d: %v", i, v)
+		}
+	}
+	for sha, s := range scripts.BySHA {
+		if scripts.Compiled(sha) {
+			compiled += cache.CodeBytes(s.Body)
+		}
+	}
+	if loaded < 5000 || loaded > 10_000 || compiled > cache.MaxBytes || restarted(t, m.State).Bytes() != m.State.Bytes() {
+		t.Errorf("%d scripts are loaded, %d bytes compiled, and %d counted", loaded, compiled, m.State.Bytes())
+	}
+}
+
 // What is remembered counts, is bounded and is the same after a restart.
 func TestScriptsAreBounded(t *testing.T) {
 	m := boundedMachine(t)
+	m.State = fsm.NewStateAt(5)
 	count := func(want int) {
 		t.Helper()
 		n := 0

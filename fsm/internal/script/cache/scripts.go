@@ -1,6 +1,7 @@
 package cache
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -28,6 +29,12 @@ const (
 // about two megabytes of source each. It applies from level 1 on.
 const MaxBytes = 64 << 20
 
+// maxLoaded replaces MaxBytes for the scripts of SCRIPT LOAD from level 6 on. A node still keeps the programs of at most MaxBytes.
+const maxLoaded = 4 * MaxBytes
+
+// sourceShare is the part of CodeBytes that a script without its program counts for.
+const sourceShare = 8
+
 var errScriptsFull = spec.ErrorID("scripts-full").Reply()
 
 // CodeBytes estimates the size of a script or library.
@@ -39,8 +46,17 @@ type Scripts struct {
 	BySHA     map[string]script
 	Bytes     int                 // of all of them, by CodeBytes
 	loaded    int                 // size of those of SCRIPT LOAD
+	compiled  int                 // at least the size of those that have a program on this node
 	Uses      uint64              // a counter, for script.used
 	evaluated map[string]struct{} // the SHA1s of the scripts that may be dropped
+}
+
+// Size estimates the memory of the scripts at a level.
+func (s *Scripts) Size(at uint64) int {
+	if level.ManyScripts.On(at) && s.Bytes > MaxBytes {
+		return MaxBytes + (s.Bytes-MaxBytes)/sourceShare
+	}
+	return s.Bytes
 }
 
 // put adds or replaces a script. The caller counts its bytes.
@@ -101,7 +117,7 @@ func (s *Scripts) Compile(sha, body string, form lua.Form) (*lua.Program, error)
 
 // Remember returns the program of a script, caches it, and marks it as used. Except for
 // the form Plain, MaxBytes applies. Changes are recorded in u.
-func (s *Scripts) Remember(u *keyspace.UndoLog, sha, body string, load bool, form lua.Form) (*lua.Program, error) {
+func (s *Scripts) Remember(u *keyspace.UndoLog, sha, body string, load bool, form lua.Form, at uint64) (*lua.Program, error) {
 	known, ok := s.BySHA[sha]
 	was, kept := *s, known
 	if known.program == nil || known.program.Form() != form {
@@ -109,6 +125,7 @@ func (s *Scripts) Remember(u *keyspace.UndoLog, sha, body string, load bool, for
 		if known.program, err = lua.CompileAs(body, form); err != nil {
 			return nil, err
 		}
+		s.compiled += CodeBytes(body)
 	}
 	u.OnUndo(func() {
 		s.Bytes, s.loaded, s.Uses = was.Bytes, was.loaded, was.Uses
@@ -128,18 +145,46 @@ func (s *Scripts) Remember(u *keyspace.UndoLog, sha, body string, load bool, for
 	known.Body, known.used = body, s.Uses
 	known.loaded = known.loaded || load
 	s.put(sha, known)
-	for len(s.evaluated) > MaxEvaluated || form != lua.Plain && len(s.evaluated) > 0 && s.Bytes > MaxBytes {
+	most := MaxBytes
+	if level.ManyScripts.On(at) { // those of EVAL always have some room
+		most = max(most, s.loaded+MaxBytes/2)
+	}
+	for len(s.evaluated) > MaxEvaluated || form != lua.Plain && len(s.evaluated) > 0 && s.Bytes > most {
 		s.forget(u)
+	}
+	if s.compiled > MaxBytes && s.Bytes > MaxBytes {
+		s.dropPrograms()
 	}
 	return known.program, nil
 }
 
+// dropPrograms keeps only those of the scripts that were used last. The others are compiled again when they are needed,
+// as after a restart, which no reply or charge shows.
+func (s *Scripts) dropPrograms() {
+	newestFirst := func(a, b string) int { return cmp.Compare(s.BySHA[b].used, s.BySHA[a].used) }
+	s.compiled = 0
+	for _, sha := range slices.SortedFunc(maps.Keys(s.BySHA), newestFirst) {
+		switch known := s.BySHA[sha]; {
+		case known.program == nil:
+		case s.compiled < MaxBytes/2:
+			s.compiled += CodeBytes(known.Body)
+		default:
+			known.program = nil
+			s.BySHA[sha] = known
+		}
+	}
+}
+
 // Load caches a script for good, unless those of SCRIPT LOAD take too much.
-func (s *Scripts) Load(u *keyspace.UndoLog, sha, body string, form lua.Form) (fail resp.Value) {
-	if form != lua.Plain && !s.BySHA[sha].loaded && s.loaded+CodeBytes(body) > MaxBytes {
+func (s *Scripts) Load(u *keyspace.UndoLog, sha, body string, form lua.Form, at uint64) (fail resp.Value) {
+	most := MaxBytes
+	if level.ManyScripts.On(at) {
+		most = maxLoaded
+	}
+	if form != lua.Plain && !s.BySHA[sha].loaded && (s.loaded+CodeBytes(body) > most || CodeBytes(body) > MaxBytes) {
 		return errScriptsFull
 	}
-	if _, err := s.Remember(u, sha, body, true, form); err != nil {
+	if _, err := s.Remember(u, sha, body, true, form, at); err != nil {
 		return resp.Err(err.Error())
 	}
 	return resp.Nil
