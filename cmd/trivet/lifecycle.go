@@ -20,6 +20,7 @@ const killTime = 5 * time.Second
 // serve runs a node until ctx ends or the node fails. Opening can take a long time, so if ctx ends
 // first, the process exits as if it had crashed. If the error wraps node.ErrRenew, main re-execs.
 func serve(ctx context.Context, cfg node.Config) error {
+	allowed := memory.Allowed("/")
 	memory.TuneGC(cfg.Log)(ctx)
 	cfg.Log.Info("trivet "+readBuild().String(), "name", cfg.Name, "data", cfg.DataDir)
 	var n *node.Node
@@ -42,7 +43,11 @@ func serve(ctx context.Context, cfg node.Config) error {
 	starting, started := context.WithCancel(ctx)
 	defer started()
 	go reportStart(starting, n, cfg.Log)
+	var restart error
 	select {
+	case <-resized(starting, n, allowed, cfg.Log):
+		cfg.Log.Info("restarting with the new memory limit")
+		restart = node.ErrRenew
 	case <-ctx.Done():
 		cfg.Log.Info("stopping")
 	case <-n.Asked():
@@ -56,16 +61,42 @@ func serve(ctx context.Context, cfg node.Config) error {
 		kill(n)
 		return err
 	}
-	process.NotifySystemd(daemon.SdNotifyStopping, cfg.Log)
+	if restart == nil {
+		process.NotifySystemd(daemon.SdNotifyStopping, cfg.Log)
+	}
 	closing, cancel := context.WithTimeout(context.Background(), node.CloseTime)
 	defer cancel()
 	err := n.Close(closing)
 	if errors.Is(err, context.DeadlineExceeded) {
 		// The stop itself succeeded, and the clients can retry on other nodes.
 		cfg.Log.Warn("disconnected clients that were still waiting for a reply")
-		return nil
+		err = nil
 	}
-	return err
+	if err != nil || ctx.Err() != nil {
+		return err
+	}
+	return restart
+}
+
+// resized returns a channel that is closed when the node is to restart, because it may no longer use so many bytes.
+func resized(ctx context.Context, n *node.Node, allowed int64, log *slog.Logger) <-chan struct{} {
+	place := func(ctx context.Context) (rank int, whole bool) {
+		own, whole := n.Status().ID, true
+		for _, m := range n.Members(ctx) {
+			if whole = whole && m.Alive; m.ID < own {
+				rank++
+			}
+		}
+		return rank, whole
+	}
+	due := make(chan struct{})
+	go func() {
+		r := process.Resize{Limit: func() int64 { return memory.Allowed("/") }, Place: place, Log: log}
+		if r.Await(ctx, allowed) {
+			close(due)
+		}
+	}()
+	return due
 }
 
 // kill stops a node at once: it must not serve or vote with data that cannot be trusted.
