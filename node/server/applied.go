@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/trivetdb/trivet/node/server/internal/feed"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -57,7 +58,7 @@ func subscribing(run localFunc) localFunc {
 		if s.srv.limited() && s.srv.full(s.Ctx) {
 			return errOOM
 		}
-		if fail := s.memory.CannotKeep(args); fail.IsError() {
+		if fail := s.memory.CannotSubscribe(feed.SubscriptionBytes(args)); fail.IsError() {
 			return fail
 		}
 		return run(s, args)

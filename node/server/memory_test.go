@@ -120,7 +120,6 @@ func TestStalledClients(t *testing.T) {
 		"half requests": encoded("ECHO", job+job)[:jobBytes],
 		"queues":        "MULTI\r\n" + encoded("SET", "k", job+job),
 		"watched keys":  encoded("WATCH", job+job),
-		"channels":      encoded("SUBSCRIBE", job+job),
 	} {
 		t.Run(name, func(t *testing.T) {
 			withTightMemory(t, func(t *testing.T, f *fixture) {

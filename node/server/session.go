@@ -153,5 +153,6 @@ func (s *session) updateGauges() {
 		keys := s.tx.watched
 		g.Watched.Store(&keys)
 	}
-	s.memory.CountKept(s.feeds.Bytes())
+	s.memory.CountKept()
+	s.memory.CountSubscriptions(s.feeds.Bytes())
 }

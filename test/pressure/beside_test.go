@@ -16,6 +16,9 @@ var besides = map[string]func(*lab, context.Context){
 	"a snapshot":    func(l *lab, ctx context.Context) { l.readSlowly(ctx, 1e6, words("BGSAVE")) },
 	"listeners":     (*lab).listeners,
 	"expiring keys": (*lab).expiringKeys,
+	"subscribers":   (*lab).idleSubscribers,
+	"waiters":       (*lab).idleWorkers,
+	"churn":         (*lab).churningSets,
 	"a replica": func(l *lab, ctx context.Context) { // in its full sync
 		l.readSlowly(ctx, 20e6, words("REPLCONF", "capa", "eof", "capa", "psync2"), words("PSYNC", "?", -1))
 	},

@@ -63,6 +63,8 @@ var cases = []struct {
 	{"crowd-of-slow-readers", trial{load: slowReaders}},
 	{"crowd-of-slow-writers", trial{load: slowWriters}},
 	{"workers-on-many-queues", trial{load: workersOnManyQueues}},
+	{"churn-of-ids", trial{load: churnOfIDs}},
+	{"result-subscriptions", trial{load: resultSubscriptions}},
 	{"slow-subscribers", trial{load: slowSubscribers}},
 	{"busy-subscriber", trial{load: busySubscriber}},
 }

@@ -19,7 +19,6 @@ const (
 	Requests            // requests that were not carried out yet
 	Writes              // writes on their way through the log
 	Queue               // what MULTI queued and WATCH watches
-	Channels            // names of channels
 	Expected            // what Replies may become; only the larger of the two counts
 	Messages            // messages that were not sent yet; they cannot wait, and so are not in the Total
 	uses

@@ -18,7 +18,8 @@ const AskCounts = "COUNTS"
 // lists of digests of the keys that these wait for: of all keys, and of those whose
 // deletion ends the wait. Last comes 1 if the node is not paused.
 func (r *Registry) OwnCounts() resp.Value {
-	all, gone := resp.List(), resp.List()
+	all, gone := map[uint64]bool{}, map[uint64]bool{} // many clients may wait for the same keys
+	var name []byte
 	for _, c := range r.unordered() {
 		b := c.Blocked.Load()
 		if b == nil || b.Row == nil {
@@ -26,11 +27,11 @@ func (r *Registry) OwnCounts() resp.Value {
 		}
 		w, _ := b.Row.Command.Handler.Wait(b.Args)
 		for _, key := range w.Keys {
-			name := binary.AppendUvarint(nil, uint64(b.DB))
-			digest := resp.Int(int64(xxhash.Sum64(append(name, key...))))
-			all.Elems = append(all.Elems, digest)
+			name = append(binary.AppendUvarint(name[:0], uint64(b.DB)), key...)
+			digest := xxhash.Sum64(name)
+			all[digest] = true
 			if w.Kind == fsm.WaitGroup {
-				gone.Elems = append(gone.Elems, digest)
+				gone[digest] = true
 			}
 		}
 	}
@@ -38,7 +39,15 @@ func (r *Registry) OwnCounts() resp.Value {
 	if _, rest := r.Pause.Left(); rest > 0 {
 		unpaused = resp.Int(0)
 	}
-	return resp.List(resp.Int(int64(r.Total())), resp.Int(r.Counts.Blocked.Load()), all, gone, unpaused)
+	return resp.List(resp.Int(int64(r.Total())), resp.Int(r.Counts.Blocked.Load()), listOf(all), listOf(gone), unpaused)
+}
+
+func listOf(digests map[uint64]bool) resp.Value {
+	list := resp.List()
+	for digest := range digests {
+		list.Elems = append(list.Elems, resp.Int(int64(digest)))
+	}
+	return list
 }
 
 // otherCounts returns the OwnCounts of the other members, and how many of them are silent.

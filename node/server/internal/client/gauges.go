@@ -27,6 +27,7 @@ type Gauges struct {
 	Idle   atomic.Int64                // since when the session waits for a command, the same; 0 if it does not, or is a subscriber
 
 	Sub, PSub, SSub    atomic.Int64 // subscriptions
+	Subscribed         atomic.Int64 // their bytes
 	InTx               atomic.Bool  // from MULTI until EXEC has run its commands
 	Monitor            atomic.Bool
 	Commands           atomic.Int64 // queued by MULTI
@@ -154,7 +155,7 @@ func (c *Conn) Describe() string {
 		int64(now.Sub(c.Born).Seconds()), g.idleSeconds(now), c.flags(),
 		c.Who.DB, g.Sub.Load(), g.PSub.Load(), g.SSub.Load(), g.queued(), len(g.WatchedKeys()),
 		unread, buffer-unread, args, g.Queue.Load(), min(unsent, netio.FlushAt), overflow, overflow,
-		c.all.SessionBytes+linkBytes+buffer+args+g.Queue.Load()+max(unsent, c.Usage.Get(budget.Replies))+c.Usage.Get(budget.Channels),
+		c.all.SessionBytes+linkBytes+buffer+args+g.Queue.Load()+max(unsent, c.Usage.Get(budget.Replies))+g.Subscribed.Load(),
 		last, c.Who.User, g.Redirect.Load(), proto, c.Who.LibName, c.Who.libVer, g.in.Load(), c.Out.Sent(), g.Ran.Load(),
 		g.reads.Load(), g.Pipelines.Commands.Load(), g.Pipelines.Count.Load(), &g.Sources, c.all.Node, c.waitsFor())
 }

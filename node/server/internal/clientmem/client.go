@@ -22,11 +22,10 @@ type Client struct {
 	submit func() error // has the writes applied that were read before the request at hand
 	tx     *Transaction
 
-	request  int         // bytes that were admitted for the request at hand
-	file     *spool.File // has that request, if it was diverted
-	granted  int         // bytes that it or its transaction may have, since they fitted once; see awaitLargeJob
-	channels int         // bytes of its subscriptions
-	kept     int         // bytes of its transaction and channels when they were last admitted
+	request int         // bytes that were admitted for the request at hand
+	file    *spool.File // has that request, if it was diverted
+	granted int         // bytes that it or its transaction may have, since they fitted once; see awaitLargeJob
+	kept    int         // bytes of its transaction when it was last admitted
 }
 
 // Open sets up c, and has it admit what the connection reads. All the arguments are parts of one session.
@@ -35,10 +34,11 @@ func (p *Pool) Open(c *Client, conn *client.Conn, sender *admission.Client, tx *
 	conn.Reader.Admit(c.admit)
 }
 
-// Close deletes what the client has in the spool.
+// Close deletes what the client has in the spool, and stops counting its subscriptions.
 func (c *Client) Close() {
 	c.file.Remove()
 	c.tx.End()
+	c.CountSubscriptions(0)
 }
 
 // TryTake counts so many bytes for a use unless the client has to wait for them.

@@ -28,13 +28,14 @@ type Pool struct {
 	*budget.Budget
 	cfg         Config
 	capacity    capacity
+	keeping     keeping
 	heldUploads reminder
 }
 
 // NewPool returns a pool without a limit.
 func NewPool(cfg Config) *Pool {
 	p := &Pool{cfg: cfg}
-	p.capacity.gauge = cfg.Views.Gauge
+	p.capacity.gauge, p.keeping.gauge = cfg.Views.Gauge, cfg.Views.Gauge
 	p.Budget = budget.New(p.capacity.pressure)
 	return p
 }
@@ -48,6 +49,7 @@ func (p *Pool) Watch(conns *client.Registry) {
 	stalls := stallWatch{pool: p, conns: conns}
 	tick.Every(conns.Ctx.Done(), watchPeriod, func() {
 		stalls.check()
+		p.keeping.shed(conns)
 		p.capacity.endSurplus(conns)
 	})
 }

@@ -61,9 +61,9 @@ func (tx *Transaction) End() {
 // overhead is not copied twice more.
 func (tx *Transaction) weight() int { return tx.bytes - tx.words*WordBytes/3*2 }
 
-// CannotKeep returns an error if the node has no memory for these arguments beside the client's transaction and channels.
+// CannotKeep returns an error if the node has no memory for these arguments beside the client's transaction.
 func (c *Client) CannotKeep(args [][]byte) resp.Value {
-	bytes := c.tx.weight() + c.channels
+	bytes := c.tx.weight()
 	for _, arg := range args {
 		bytes += len(arg)
 	}
@@ -84,36 +84,32 @@ func (c *Client) Enqueue(r *command.Row, args [][]byte, typed []bool) {
 	c.tx.Queue = append(c.tx.Queue, Queued{r, kept, slices.Clone(typed)})
 }
 
-// CountKept counts the transaction, and so many bytes of subscriptions, whether they fit or not.
-func (c *Client) CountKept(channels int) {
-	c.channels = channels
+// CountKept counts the transaction, whether it fits or not.
+func (c *Client) CountKept() {
 	if c.tx.words == 0 {
 		c.tx.reserved = 0
-		c.kept = min(c.kept, c.tx.bytes+channels)
+		c.kept = min(c.kept, c.tx.bytes)
 	}
 	c.conn.Gauges.Commands.Store(int64(c.tx.Len()))
 	c.conn.Gauges.Queue.Store(int64(c.tx.Resident()))
 	c.conn.Usage.Set(budget.Queue, max(c.tx.Resident(), c.tx.reserved))
-	c.conn.Usage.Set(budget.Channels, channels)
 }
 
-// AdmitKept finds memory for those before the session reads on, since they grow command by command.
+// AdmitKept finds memory for it before the session reads on, since it grows command by command.
 func (c *Client) AdmitKept() error {
 	tx := c.tx
 	before, bytes := c.kept, tx.Resident()
-	c.kept = bytes + c.channels
+	c.kept = bytes
 	if c.kept <= max(before, c.pool.Small()) {
 		return nil
 	}
 	part := c.uploadPart()
 	switch {
-	case bytes == 0:
-		return c.Take(budget.Queue, 0)
 	case bytes <= tx.reserved || c.tryUpload(part, budget.Queue, bytes):
 		return nil
 	case c.pool.maySpool(part) && !c.conn.Classic && tx.store(c.pool, part):
-		c.CountKept(c.channels)
-		c.kept = tx.Resident() + c.channels
+		c.CountKept()
+		c.kept = tx.Resident()
 		return nil
 	}
 	// If each got just enough for one more command, many would grow side by side, and only one could finish.

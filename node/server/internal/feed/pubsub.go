@@ -20,7 +20,15 @@ type subscriptions struct {
 }
 
 // nameBytes is about what the name of a subscription takes besides its text.
-const nameBytes = 256
+const nameBytes = 160
+
+// SubscriptionBytes returns about how much memory the subscriptions of a command take.
+func SubscriptionBytes(args [][]byte) (bytes int) {
+	for _, name := range args[1:] {
+		bytes += len(name) + nameBytes
+	}
+	return bytes
+}
 
 func (subs *subscriptions) add(k pubsub.Kind, name string) {
 	if subs.names[k] == nil {

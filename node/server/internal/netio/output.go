@@ -26,7 +26,7 @@ const (
 	maxVector = 16       // buffers in one system call
 	// slotBytes is what a buffer takes in the queue besides its bytes.
 	slotBytes = 48
-	// maxUnsent is how much the kernel takes of a subscriber's messages before it has sent them. By default that
+	// maxUnsent is how much the kernel takes for a client before it has sent it. By default that
 	// is megabytes, which count against the cgroup and are in no budget.
 	maxUnsent = 128 << 10
 )
@@ -91,8 +91,8 @@ func NewOutput(c Config) *Output {
 	}
 	o := &Output{Config: c}
 	o.kernel.init(o)
-	if small := c.Account.Small(); small < budget.Small && o.kernel.tcp != nil { // there are many clients
-		o.kernel.tcp.limitUnsent(max(2*small, maxUnsent/4))
+	if o.kernel.tcp != nil { // each of many clients gets less
+		o.kernel.tcp.limitUnsent(min(max(2*c.Account.Small(), maxUnsent/4), maxUnsent))
 	}
 	return o
 }

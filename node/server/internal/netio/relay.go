@@ -4,9 +4,6 @@ package netio
 // is closed. Any goroutine may call it, before the first message can come.
 func (o *Output) StartRelay(done <-chan struct{}) {
 	if pushed := make(chan struct{}, 1); o.pushed.CompareAndSwap(nil, &pushed) {
-		if tcp := o.kernel.tcp; tcp != nil {
-			tcp.limitUnsent(maxUnsent)
-		}
 		go o.relay(pushed, done)
 	}
 }

@@ -29,13 +29,12 @@ type Subscriber interface {
 	EndForPatterns()
 }
 
-type subscribers map[Subscriber]uint64 // with the number of the newest message before the subscription
-
 // A Hub knows the subscribers of this node. Its zero value has none; all methods may be
 // called from many goroutines.
 type Hub struct {
 	mu      sync.RWMutex
 	names   [Kinds]map[string]subscribers
+	most    [Kinds]int   // names that each map has had
 	active  atomic.Int64 // subscriptions
 	backlog backlog
 }
@@ -47,11 +46,10 @@ func (h *Hub) Subscribe(k Kind, name string, s Subscriber) {
 	if h.names[k] == nil {
 		h.names[k] = map[string]subscribers{}
 	}
-	if h.names[k][name] == nil {
-		h.names[k][name] = subscribers{}
-	}
-	if _, there := h.names[k][name][s]; !there {
-		h.names[k][name][s] = h.backlog.newest.Load()
+	if all := h.names[k][name]; !all.has(s) {
+		all.add(s, h.backlog.newest.Load())
+		h.names[k][name] = all
+		h.most[k] = max(h.most[k], len(h.names[k]))
 		h.active.Add(1)
 	}
 }
@@ -65,12 +63,24 @@ func (h *Hub) Unsubscribe(k Kind, name string, s Subscriber) {
 
 // remove needs the lock.
 func (h *Hub) remove(k Kind, name string, s Subscriber) {
-	if _, there := h.names[k][name][s]; !there {
+	all := h.names[k][name]
+	if !all.has(s) {
 		return
 	}
 	h.active.Add(-1)
-	if delete(h.names[k][name], s); len(h.names[k][name]) == 0 {
-		delete(h.names[k], name)
+	if all.remove(s); all.len() > 0 {
+		h.names[k][name] = all
+		return
+	}
+	delete(h.names[k], name)
+	h.shrink(k)
+}
+
+// shrink replaces a map that has lost most of its names, since it never gives memory back. It needs the lock.
+func (h *Hub) shrink(k Kind) {
+	const worthwhile = 4096
+	if n := len(h.names[k]); h.most[k] > worthwhile && n < h.most[k]/2 {
+		h.names[k], h.most[k] = maps.Collect(maps.All(h.names[k])), n
 	}
 }
 
@@ -108,13 +118,13 @@ func (h *Hub) receivers(shard bool, channel string) (n int64, ok bool) {
 	h.mu.RLock()
 	defer h.mu.RUnlock()
 	if shard {
-		return int64(len(h.names[ShardChannel][channel])), true
+		return int64(h.names[ShardChannel][channel].len()), true
 	}
 	work := cost.Unlimited()
 	patterns, ok := h.matching(channel, &work)
-	n = int64(len(h.names[Channel][channel]))
+	n = int64(h.names[Channel][channel].len())
 	for _, pattern := range patterns {
-		n += int64(len(h.names[Pattern][pattern]))
+		n += int64(h.names[Pattern][pattern].len())
 	}
 	return n, ok
 }
@@ -144,7 +154,7 @@ func (h *Hub) Names(k Kind) int {
 func (h *Hub) Subscribers(k Kind, name string) int64 {
 	h.mu.RLock()
 	defer h.mu.RUnlock()
-	return int64(len(h.names[k][name]))
+	return int64(h.names[k][name].len())
 }
 
 // Each calls do for every subscription. Do must not call the hub.
@@ -153,7 +163,7 @@ func (h *Hub) Each(do func(k Kind, name string, s Subscriber)) {
 	defer h.mu.RUnlock()
 	for k, names := range h.names {
 		for name, subscribers := range names {
-			for s := range subscribers {
+			for s := range subscribers.each {
 				do(Kind(k), name, s)
 			}
 		}
@@ -169,7 +179,7 @@ func (h *Hub) Clear() []Subscriber {
 	all := map[Subscriber]bool{}
 	for _, names := range h.names {
 		for _, subscribers := range names {
-			for s := range subscribers {
+			for s := range subscribers.each {
 				all[s] = true
 			}
 		}
@@ -188,7 +198,7 @@ func (h *Hub) endCostliest() {
 	lengths := map[Subscriber]int{}
 	var most Subscriber
 	for pattern, subscribers := range h.names[Pattern] {
-		for s := range subscribers {
+		for s := range subscribers.each {
 			lengths[s] += 1 + len(pattern)
 			if most == nil || lengths[s] > lengths[most] {
 				most = s
