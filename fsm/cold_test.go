@@ -23,12 +23,27 @@ type memoryStore struct {
 	reads    int
 	written  int
 	broken   bool
-	onRead   func() // may be nil
+	// These are the part of the above that is blocks and pages of keys.
+	apart                 map[value.Stub]bool
+	keyReads, keysWritten int
+	onRead                func() // may be nil
 }
 
-func newMemoryStore() *memoryStore { return &memoryStore{records: map[*value.Segment][][]byte{}} }
+func newMemoryStore() *memoryStore {
+	return &memoryStore{records: map[*value.Segment][][]byte{}, apart: map[value.Stub]bool{}}
+}
 
-func (m *memoryStore) PutApart(record []byte) value.Stub { return m.Put(record) }
+func (m *memoryStore) PutApart(record []byte) value.Stub {
+	s := m.Put(record)
+	m.apart[s] = true
+	m.keysWritten += len(record)
+	return s
+}
+
+// valueTraffic returns how many values were read, and the bytes of those that were written.
+func (m *memoryStore) valueTraffic() [2]int {
+	return [2]int{m.reads - m.keyReads, m.written - m.keysWritten}
+}
 
 func (m *memoryStore) Put(record []byte) value.Stub {
 	if n := len(m.segments); n == 0 || len(m.records[m.segments[n-1]])%8 == 0 {
@@ -50,6 +65,9 @@ var errUnreadable = errors.New("the record cannot be read")
 func (m *memoryStore) Read(s value.Stub, use func([]byte)) {
 	if m.reads++; m.broken || m.records[s.Segment] == nil {
 		panic(value.StorageFault{Err: errUnreadable})
+	}
+	if m.apart[s] {
+		m.keyReads++
 	}
 	if m.onRead != nil {
 		m.onRead()

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/test/random"
 )
@@ -21,7 +22,7 @@ func fingerprint(t *testing.T, f *fsm.Frozen) uint64 {
 	return sum
 }
 
-// An orderedStore counts the reads that go back on the disk.
+// An orderedStore counts the reads of values that go back on the disk.
 type orderedStore struct {
 	*memoryStore
 	last value.Stub
@@ -29,6 +30,10 @@ type orderedStore struct {
 }
 
 func (o *orderedStore) Read(s value.Stub, use func([]byte)) {
+	if o.apart[s] {
+		o.memoryStore.Read(s, use)
+		return
+	}
 	if o.last.Segment != nil && (s.Segment.ID < o.last.Segment.ID || s.Segment == o.last.Segment && s.Offset < o.last.Offset) {
 		o.back++
 	}
@@ -81,8 +86,15 @@ func (failingWriter) Write([]byte) (int, error) { return 0, io.ErrClosedPipe }
 
 func TestFingerprintReadsInTheOrderOfTheDisk(t *testing.T) {
 	t.Parallel()
+	t.Run("blocks", func(t *testing.T) { testFingerprintOrder(t, fsm.LevelGuards, 0) })
+	t.Run("pages", func(t *testing.T) { testFingerprintOrder(t, fsm.NewestLevel, 2) }) // once for each further batch
+}
+
+func testFingerprintOrder(t *testing.T, level uint64, mayGoBack int) {
 	const keys = 150_000 // three batches
-	m, store := coldMachine(t, 32<<20)
+	m := fsmtest.New(t)
+	state, store := evicting(level, 32<<20)
+	m.State, m.Checks = state, false
 	for i := 0; i < keys; i += 1000 {
 		words := []string{"MSET"}
 		for n := range 1000 {
@@ -97,11 +109,12 @@ func TestFingerprintReadsInTheOrderOfTheDisk(t *testing.T) {
 	for _, s := range store.segments {
 		s.Store = ordered
 	}
-	if got := fingerprint(t, m.State.Freeze()); got != want || store.reads != keys || ordered.back > 0 {
+	if got := fingerprint(t, m.State.Freeze()); got != want || store.valueTraffic()[0] != keys || store.keyReads > len(store.apart) || ordered.back > mayGoBack {
 		t.Errorf("%d reads, of which %d go back; %x for %x", store.reads, ordered.back, got, want)
 	}
-	if _, err := m.State.Freeze().Fingerprint(failingWriter{}); !errors.Is(err, io.ErrClosedPipe) || store.reads != keys {
-		t.Errorf("a cancelled fingerprint reads %d records: %v", store.reads-keys, err)
+	store.reads = 0
+	if _, err := m.State.Freeze().Fingerprint(failingWriter{}); !errors.Is(err, io.ErrClosedPipe) || store.reads > len(store.apart)/20 {
+		t.Errorf("a cancelled fingerprint reads %d records: %v", store.reads, err)
 	}
 }
 
@@ -120,7 +133,8 @@ func TestStoredBlocks(t *testing.T) {
 		m.Do(1, "SET", fmt.Sprint("key", i), "short")
 	}
 	room, want := 0, fingerprint(t, m.State.Freeze())
-	m.State.SetEviction(fsm.Eviction{Store: store, DiskRoom: func() int { return room }})
+	const memory = 32 << 10 // in which the keys fit only if they are packed
+	m.State.SetEviction(fsm.Eviction{Store: store, Memory: memory, DiskRoom: func() int { return room }})
 	finish(m.State, m.State.NewPass(true, nil))
 	for _, room = range []int{0, 1 << 20} {
 		if store.written > 0 {
@@ -143,7 +157,7 @@ func TestStoredBlocks(t *testing.T) {
 	if err := view.EncodeImage(&image, segments); err != nil {
 		t.Fatal(err)
 	}
-	back, err := fsm.Eviction{Store: store}.Decode(&image, segments)
+	back, err := fsm.Eviction{Store: store, Memory: memory}.Decode(&image, segments)
 	if err != nil || size == 0 || image.loaded != size || fingerprint(t, back.Freeze()) != want {
 		t.Errorf("%d of %d bytes were loaded: %v", image.loaded, size, err)
 	}

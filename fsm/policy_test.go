@@ -18,19 +18,21 @@ import (
 var policyLimits = map[string]struct {
 	setting, value string
 	used           func(*fsm.State) int64
+	tooMany        int // small keys
 }{
-	"maxmemory": {"maxmemory", "1048576", (*fsm.State).Bytes},
-	"pinned":    {fsm.NodeMemory, "2097152", func(s *fsm.State) int64 { return s.Footprint().Pinned }},
+	"maxmemory": {"maxmemory", "1048576", (*fsm.State).Bytes, 24_000},
+	"pinned":    {fsm.NodeMemory, "2097152", func(s *fsm.State) int64 { return s.Footprint().Pinned }, 120_000},
 }
 
 // Results of a day fill the cluster, beside locks that expire long before them. The oldest results make room for
 // jobs until none is left, and only then are producers refused.
 func TestResultsGiveWay(t *testing.T) {
 	t.Parallel()
-	const limit, results, locks = 1 << 20, 24000, 40
+	const limit, locks = 1 << 20, 40
 	for name, c := range policyLimits {
 		m := fsmtest.New(t).Set(c.setting, c.value).Set("maxmemory-policy", "volatile-ttl")
 		m.Checks = false
+		results := c.tooMany
 		exists := func(format string, i int) bool { return m.Do(1, "EXISTS", fmt.Sprintf(format, i)).Int == 1 }
 		for i := range locks {
 			m.Do(1, "SET", fmt.Sprint("lock:", i), "token", "EX", "30")
@@ -117,16 +119,20 @@ func TestJobsWithDeadlinesStay(t *testing.T) {
 			for i := range 3000 {
 				m.Do(1, "SET", fmt.Sprint("result:", i), fsmtest.Value64, "EX", "90000")
 			}
-			jobs := []string{"EXISTS"}
-			for len(jobs) < 30_000 {
+			var jobs []string
+			for len(jobs) < c.tooMany {
 				key := fmt.Sprintf(format, len(jobs))
 				if m.Do(1, "SET", key, fsmtest.Value64, "EX", "86400").IsError() {
 					break
 				}
 				jobs = append(jobs, key)
 			}
-			if left := int(m.Do(1, jobs...).Int); left != len(jobs)-1 || m.State.Evicted() < 2500 || m.State.Evicted() > 3000 {
-				t.Errorf("%s, %s: %d of %d jobs are left after %d evictions", name, format, left, len(jobs)-1, m.State.Evicted())
+			left := 0
+			for some := range slices.Chunk(jobs, 1000) {
+				left += int(m.Do(1, append([]string{"EXISTS"}, some...)...).Int)
+			}
+			if left != len(jobs) || m.State.Evicted() < 2500 || m.State.Evicted() > 3000 {
+				t.Errorf("%s, %s: %d of %d jobs are left after %d evictions", name, format, left, len(jobs), m.State.Evicted())
 			}
 			m.Checks = true
 			m.Verify()

@@ -35,13 +35,13 @@ func TestKeysMoveWithoutTheirValues(t *testing.T) {
 			m.Do(1, words...)
 			evictAll(m.State)
 			keys := &fsmtest.StoreOf(m.State).Keys
-			reads, written, counted := store.reads, store.written, keys.Written()
+			traffic, counted := store.valueTraffic(), keys.Written()
 			for _, line := range []string{"EXPIRE K 100", "PERSIST K", "PEXPIREAT K 5000", "RENAME K to", "RENAMENX to K", "MOVE K 1", "SWAPDB 0 1", "DEL K"} {
 				if v := m.Do(1, strings.Fields(strings.ReplaceAll(line, " K", " "+words[1]))...); v.IsError() || v.Str == "" && v.Int == 0 {
 					t.Fatalf("%s: %s: %+v", name, line, v)
 				}
-				if evictAll(m.State); store.reads > reads || store.written > written || keys.Written() != counted {
-					t.Fatalf("%s of %d bytes: %s has read %d records, written %d bytes and counted %d", name, size, line, store.reads-reads, store.written-written, keys.Written()-counted)
+				if evictAll(m.State); store.valueTraffic() != traffic || keys.Written() != counted {
+					t.Fatalf("%s of %d bytes: %s has raised the reads and writes from %v to %v, and counted %d", name, size, line, traffic, store.valueTraffic(), keys.Written()-counted)
 				}
 			}
 		}

@@ -263,6 +263,9 @@ func (n *node) slack() int {
 	if keys.Packed() {
 		bytes += 2 << 20 // the headers of two blocks for each shard
 	}
+	if keys.Packed() && n.State.Level() >= fsm.NewestLevel {
+		bytes += 2 << 20 // an index and a short run for each shard
+	}
 	for _, gone := range keys.Tombstones.All {
 		bytes += 200 + len(gone.Name)
 	}
@@ -271,6 +274,7 @@ func (n *node) slack() int {
 
 // rest compares the heap with the size of the resident data.
 func (n *node) rest() {
+	n.Do(1, "EVAL", "return 1", "0")                              // replaces the list of keys that the last script has visited
 	n.Do(1, append([]string{"DEL"}, fsmtest.Numbered(128)...)...) // replaces the arguments and replies that the state keeps
 	if n.State.Freeze(); n.file == nil {
 		return

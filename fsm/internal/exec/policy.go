@@ -126,7 +126,7 @@ func (p Policy) victims() (keys []keyspace.Key) {
 		}
 		o := s.Keys.DBs[db].Get([]byte(d.Key))
 		c := candidate{Key: keyspace.Key{DB: db, Name: d.Key}, rev: o.Rev, place: seen}
-		c.bytes, c.pinned = o.Frees()
+		c.bytes, c.pinned = s.Keys.Frees(o)
 		if s.Keys.JobKeys.IsLock(d.Key) { // it counts as written last, since results may live no longer
 			c.rev = math.MaxUint64
 		}

@@ -20,7 +20,7 @@ type block struct {
 	inline   bool   // a record may be evictable
 }
 
-const offsetBits = 40
+const tagBits, offsetBits = 24, 40
 
 // tagOf returns the bits of a key's hash that follow those of its shard.
 func tagOf(hash uint64) uint64 { return hash << shardBits >> offsetBits }
@@ -36,6 +36,13 @@ func (b *block) offset(i int) int {
 }
 
 func (b *block) raw(i int) []byte { return b.data[b.offset(i):b.offset(i+1)] }
+
+// object returns a new object for a record.
+func (b *block) object(i int) *Object {
+	var r record
+	r.parse(b.raw(i))
+	return r.object(b.segments)
+}
 
 func (b *block) name(i int) []byte {
 	f := fields{rest: b.data[b.offset(i):]}
@@ -61,7 +68,7 @@ func (b *block) compare(i int, tag uint64, name []byte) int {
 // be, and doubles its steps from there.
 func (b *block) search(tag uint64, name []byte) int {
 	n := len(b.index)
-	low := int(tag * uint64(n) >> (64 - offsetBits))
+	low := int(tag * uint64(n) >> tagBits)
 	high := low
 	for step := 4; low > 0 && b.tag(low-1) >= tag; step *= 2 {
 		low = max(low-step, 0)

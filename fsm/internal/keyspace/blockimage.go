@@ -9,7 +9,7 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-// In an image the packed keys of a database come before its other keys, as their records:
+// In an image the blocks of a database come before its loose keys, as their records:
 //
 //	blocks   mark { count(v) ( records(s) | 0 stub n(v) { dead(v) } ) } 0
 //
@@ -97,7 +97,7 @@ func (d *Loader) pack(n uint64) pack {
 // blocks reads what encodeBlocks wrote behind the mark.
 func (d *Loader) blocks(db int) {
 	s := d.into
-	if !s.Eviction.packs(d.level()) || db >= len(s.DBs) || s.DBs[db].Size > 0 {
+	if !s.Eviction.packs(d.level()) || db >= len(s.DBs) || s.DBs[db].Size > s.DBs[db].pagedKeys() {
 		d.Fail("database %d in blocks", db)
 		return
 	}

@@ -70,6 +70,9 @@ func (e *Evictor) directory() value.Directory {
 // packs reports whether keys can be packed at a level.
 func (e *Evictor) packs(l uint64) bool { return level.PackedKeys.On(l) && e.directory() != nil }
 
+// pages reports whether keys can be paged at a level.
+func (e *Evictor) pages(l uint64) bool { return level.PagedKeys.On(l) && e.directory() != nil }
+
 // compacts reports whether data of such sizes are large enough for small containers to be flat.
 func (e *Evictor) compacts(z *sizes) bool {
 	return e.Store != nil && z.Bytes >= e.Memory/GenerationShare
@@ -96,14 +99,20 @@ func (e *Evictor) looseBudget(z sizes, short bool) int {
 	return min(max(e.Memory/ResidentShare-z.resident()+z.loose, e.generation()/2), maxLoose)
 }
 
-// An excess says by how many bytes each class of resident data exceeds its budget.
-type excess struct {
-	queues, others, loose, garbage int
-	short                          bool // not all that could be resident fits
-	used                           int  // how much of the data in use can stay then
+// keyBudget returns how much memory keys may take that could be paged, if not all data fit. It is what the pinned
+// data leave of so many bytes, since values are evicted first. A generation at least gathers between two runs.
+func (e *Evictor) keyBudget(z sizes, of int) int {
+	return max(of-(z.pinned-z.spare-z.pageable), e.generation())
 }
 
-func (x excess) most() int { return max(x.queues, x.others, x.loose, x.garbage) }
+// An excess says by how many bytes each class of resident data exceeds its budget.
+type excess struct {
+	queues, others, loose, garbage, keys int
+	short                                bool // not all that could be resident fits
+	used                                 int  // how much of the data in use can stay then
+}
+
+func (x excess) most() int { return max(x.queues, x.others, x.loose, x.garbage, x.keys) }
 
 // excess applies the budgets to data of such sizes. ForUse is at most what that method returns.
 // Arriving is that of Keyspace.
@@ -117,18 +126,25 @@ func (e *Evictor) excess(z sizes, l uint64, forUse, arriving int) (x excess) {
 		z.inline, z.garbage = 0, 0
 	}
 	if e.tight() {
-		return excess{queues: z.warmQueues, others: z.warmOther + z.inline, loose: z.loose, garbage: z.garbage, short: true}
+		x = excess{queues: z.warmQueues, others: z.warmOther + z.inline, loose: z.loose, garbage: z.garbage, short: true}
+		if e.pages(l) { // fewer keys are not worth writing the small runs again
+			x.keys = z.ready - z.paged - e.generation()/2
+		}
+		return x
 	}
 	most := max(cost.BesideWrite(e.Memory, arriving)-e.generation(), 0)
 	least, forUse := min(e.Memory/ResidentShare, most)-all, min(forUse, most)
 	room := max(forUse-all, least)
 	x.queues = z.warmQueues - min(max(room-z.cold, least, e.generation()), e.warmQueues(&z))
 	if x.short = room < 0; x.short {
-		x.used = min(max(forUse-pinned-e.generation(), 0), z.used)
+		x.used = min(max(forUse-pinned+z.paged-e.generation(), 0), z.used)
 		x.others = min(-room, z.warmOther+z.inline-x.used-e.generation())
 	}
+	if x.short && e.pages(l) {
+		x.keys = min(-room, z.ready-z.paged-e.keyBudget(z, min(e.Memory/ResidentShare, most)))
+	}
 	x.loose = z.loose - e.looseBudget(z, x.short)
-	x.garbage = z.garbage - max(min(e.generation()/2, maxLoose), (pinned+z.inline)/garbageShare)
+	x.garbage = z.garbage - max(min(e.generation()/2, maxLoose), (pinned-z.paged+z.inline)/garbageShare)
 	return x
 }
 
@@ -138,15 +154,24 @@ func (s *Keyspace) Excess() (due, urgent bool) {
 	if e.Store == nil {
 		return false, false
 	}
-	x := e.excess(s.sizes(), s.Level, e.forUse(s.Level), s.Arriving)
-	return x.most() > 0, max(x.queues, x.others, 2*(x.loose-s.inherited), 2*x.garbage) > e.generation()
+	x := s.excess(s.sizes(), e.forUse(s.Level))
+	return x.most() > 0, max(x.queues, x.others, 2*(x.loose-s.inherited), 2*x.garbage, x.keys-s.unpaged) > e.generation()
 }
 
-// RaiseTo sets the level between entries. If that allows packing, all keys are over their budget at once. They take no
+// excess is that of the Evictor for the keyspace's own sizes.
+func (s *Keyspace) excess(z sizes, forUse int) excess {
+	z.ready -= s.clashing
+	return s.Eviction.excess(z, s.Level, forUse, s.Arriving)
+}
+
+// RaiseTo sets the level between entries. If that allows packing or paging, all keys are over their budget at once. They take no
 // more memory than before, so entries do not wait for them.
 func (s *Keyspace) RaiseTo(l uint64) {
 	if s.Level != l && !s.Eviction.packs(s.Level) {
 		s.inherited = s.sizes().loose
+	}
+	if s.Level != l && !s.Eviction.pages(s.Level) {
+		s.unpaged = s.sizes().ready
 	}
 	s.Level = l
 }

@@ -1,9 +1,12 @@
 package keyspace
 
 import (
+	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -49,6 +52,10 @@ func (s *Keyspace) checkDB(k *DB) error {
 				listed++
 			}
 		}
+		heads, garbage, err := k.checkIndexes(sh.packs)
+		if listed, sums.garbage = listed+heads, sums.garbage+garbage; err != nil {
+			bad("shard %d: %w", at, err)
+		}
 		before := ""
 		for i, o := range sh.sorted() {
 			size++
@@ -82,6 +89,14 @@ func (s *Keyspace) checkDB(k *DB) error {
 	}
 	if !maps.Equal(stubs, k.usage) {
 		bad("stubs %v, counted as %v", stubs, k.usage)
+	}
+	var disk pagedSums
+	for r := range k.pagedRecords {
+		disk.sizes.add(s.exceptJob(new(r.sizes()), string(r.name)))
+		disk.usage.count(r, 1)
+	}
+	if sums.paged = disk.sizes.pageable; disk.sizes != k.disk.sizes || !maps.Equal(disk.usage, k.disk.usage) {
+		bad("paged keys of %+v, counted as %+v", disk, k.disk)
 	}
 	if !found {
 		bad("key %q no longer holds the object that was found last", k.last.Key)
@@ -124,6 +139,60 @@ func (k *DB) checkPack(p *pack) (garbage int, err error) {
 		return 0, errors.New("a pack's first deadline is not kept")
 	}
 	return garbage, nil
+}
+
+// checkIndexes checks the paged keys of a shard. It returns how many of their deadlines are listed, and the heap of dead entries.
+func (k *DB) checkIndexes(ps *packs) (heads, garbage int, err error) {
+	for i := 0; ps != nil && i < len(ps.indexes); i++ {
+		x, live := &ps.indexes[i], 0
+		for n, e := range x.entries {
+			if index, entry := ps.locate(e.tag()); !x.isDead(n) && (index != i || entry != n) {
+				return 0, 0, fmt.Errorf("entry %d of index %d is not found", n, i)
+			}
+		}
+		for n := range x.runs {
+			r := &x.runs[n]
+			if err := k.checkRun(x, r); err != nil {
+				return 0, 0, fmt.Errorf("run %d of index %d: %w", n, i, err)
+			}
+			if live += int(r.live); r.head != nil {
+				heads++
+			}
+		}
+		if garbage += x.garbage(); live != x.live || live != x.liveFrom(0) {
+			return 0, 0, fmt.Errorf("index %d has %d keys and %d entries, counted as %d", i, live, x.liveFrom(0), x.live)
+		}
+	}
+	return heads, garbage, nil
+}
+
+// checkRun compares a run with its pages.
+func (k *DB) checkRun(x *pageIndex, r *run) error {
+	if r.live == 0 && r.expiring == 0 && r.head == nil {
+		return nil
+	}
+	var live, expiring int32
+	var now, before record
+	for at := range x.records(r) {
+		at.parse(&now)
+		switch {
+		case now.evictable() || now.cold && !slices.Contains(r.segments, uint32(now.segment)):
+			return fmt.Errorf("the value of %q is not where the run says", now.name)
+		case now.at == 0:
+		case live == 0 && (r.head == nil || r.head.At != now.at || r.head.Key != string(now.name) || r.headSpot().number != at.number || !k.Due.Has(r.head)):
+			return errors.New("its first deadline is not kept")
+		case live > expiring || cmp.Or(cmp.Compare(before.at, now.at), bytes.Compare(before.name, now.name)) >= 0:
+			return fmt.Errorf("the deadline of %q is out of order", now.name)
+		default:
+			expiring++
+		}
+		before = now
+		live++
+	}
+	if live != r.live || expiring != r.expiring || expiring == 0 && r.head != nil {
+		return fmt.Errorf("%d records live and %d expire, counted as %d and %d", live, expiring, r.live, r.expiring)
+	}
+	return nil
 }
 
 // checkObject compares an object with the keyspace's index and epoch.

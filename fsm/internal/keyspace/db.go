@@ -58,13 +58,14 @@ func (l shardList) clone() shardList {
 // shardOf returns the shard of a key by value.HashOf.
 func shardOf(place uint64) int { return int(place >> (value.HashBits - shardBits)) }
 
-// A DB is one database. Frozen views have only its shards, Size, sizes, usage and Rev.
+// A DB is one database. Frozen views have only its shards, Size, sizes, usage, disk and Rev.
 type DB struct {
 	shards   shardList // nil until the first key
 	Size     int
 	sizes    // of keys and objects
 	usage    usage
-	Due      value.Deadlines // of the loose keys, and the first of each pack
+	disk     pagedSums
+	Due      value.Deadlines // of the loose keys, and the first of each pack and run
 	unlisted int             // the number of other deadlines
 	Hashes   hashDeadlines   // of each hash's first field to expire
 	Rev      uint64          // the index of the last SWAPDB

@@ -17,6 +17,9 @@ func (f *View) EncodeKeys(e *value.Encoder) {
 		k := &f.DBs[db]
 		size, objects := k.Size, k.All()
 		if e.Image() && k.packedKeys() > 0 {
+			if k.pagedKeys() > 0 {
+				k.encodePaged(e, db)
+			}
 			k.encodeBlocks(e, db)
 			size, objects = size-k.packedKeys(), k.walk(func(sh *shard) []*Object { return sortedObjects(sh.size, sh.all) })
 		}

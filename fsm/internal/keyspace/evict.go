@@ -35,7 +35,7 @@ func (s *Keyspace) NewYieldingPass() *Pass {
 
 func (s *Keyspace) newPass(snapshot bool, sparse func(*value.Segment) bool, forUse int) *Pass {
 	z := s.sizes()
-	x := s.Eviction.excess(z, s.Level, forUse, s.Arriving)
+	x := s.excess(z, forUse)
 	p := &Pass{
 		queues: x.queues > 0 || x.others > 0 || snapshot && z.cold > 0, others: x.others > 0 || x.short && snapshot,
 		spiller: value.Spiller{Store: s.Eviction.Store, Sparse: sparse},
@@ -45,6 +45,9 @@ func (s *Keyspace) newPass(snapshot bool, sparse func(*value.Segment) bool, forU
 	}
 	if s.Eviction.packs(s.Level) {
 		p.packer = packer{segments: s.Eviction.directory(), spiller: &p.spiller, loose: x.loose > 0, garbage: x.garbage > 0, shorts: x.short}
+		if x.keys > 0 {
+			p.packer.loose, p.packer.pages = true, true
+		}
 	}
 	return p
 }
@@ -55,6 +58,9 @@ func (s *Keyspace) Evict(p *Pass, work int) (done bool) {
 		if p.db == len(s.DBs) {
 			if p.packer.loose {
 				s.inherited = 0
+			}
+			if p.packer.pages {
+				s.unpaged, s.clashing = 0, p.packer.clashing
 			}
 			return true
 		}

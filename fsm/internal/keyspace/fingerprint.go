@@ -17,12 +17,16 @@ import (
 // memory for its stubs.
 const coldBatches, leastBatch = 16, 1 << 16
 
+// pagedBatches is coldBatches for the values of paged keys, which need no further walk.
+const pagedBatches = 64
+
 // A fingerprinter sums up the hashes of keys. A sum needs no order, so nothing is sorted by name or read at random.
 type fingerprinter struct {
 	view *View
 	read *bufio.Writer // gets what is read
 	sum  uint64
 	head []byte
+	text []byte
 }
 
 // A coldKey is a key whose value is still to be read.
@@ -47,8 +51,56 @@ func (f *View) Fingerprint(w io.Writer) (uint64, error) {
 		p.addCold(batch)
 		segments = segments[n:]
 	}
+	p.addPaged()
 	p.checkStored()
 	return p.sum, p.read.Flush()
+}
+
+// addPaged adds the paged keys, and reads each page once. Runs that were written together have their values in the
+// same few segments, so it takes them in that order.
+func (p *fingerprinter) addPaged() {
+	type placed struct {
+		db    int
+		index *pageIndex
+		*run
+	}
+	var runs []placed
+	keys := 0
+	for db := range p.view.DBs {
+		for _, sh := range p.view.DBs[db].shards.used {
+			for x, r := range sh.packs.runs {
+				runs = append(runs, placed{db, x, r})
+				keys += int(r.live)
+			}
+		}
+	}
+	slices.SortStableFunc(runs, func(a, b placed) int { return cmp.Compare(a.written, b.written) })
+	var batch []coldKey
+	var r record
+	for _, one := range runs {
+		if p.failed() {
+			return
+		}
+		for at := range one.index.records(one.run) {
+			p.read.Write(at.raw(at.record))
+			if at.parse(&r); r.cold {
+				batch = append(batch, coldKey{p.packedHead(one.db, &r), r.stub(at.segments)})
+			} else {
+				p.addText(one.db, &r)
+			}
+		}
+		if len(batch) >= max(keys/pagedBatches, leastBatch) {
+			p.addCold(batch)
+			batch = batch[:0]
+		}
+	}
+	p.addCold(batch)
+}
+
+// addText adds a record that has its value.
+func (p *fingerprinter) addText(db int, r *record) {
+	p.text = append(binary.AppendUvarint(p.text[:0], uint64(len(r.text))), r.text...)
+	p.add(p.packedHead(db, r), xxhash.Sum64(p.text))
 }
 
 // checkStored spoils the sum if a stored block has changed. Nothing else reads those before the next start.
@@ -72,7 +124,7 @@ func (p *fingerprinter) failed() bool {
 	return err != nil
 }
 
-// walk calls packed with each record, and loose with each other key.
+// walk calls packed with each record of a block, and loose with each loose key.
 func (p *fingerprinter) walk(packed func(db int, r *record, in *block), loose func(db int, o *Object)) {
 	var r record
 	for db := range p.view.DBs {
@@ -121,15 +173,13 @@ func (p *fingerprinter) addResident() (stubs map[*value.Segment]int, all int) {
 	stubs = map[*value.Segment]int{}
 	hash := xxhash.New()
 	e := value.NewEncoder(io.MultiWriter(hash, p.read))
-	var text []byte
 	p.walk(func(db int, r *record, in *block) {
 		if r.cold {
 			stubs[r.stub(in.segments).Segment]++
 			all++
 			return
 		}
-		text = append(binary.AppendUvarint(text[:0], uint64(len(r.text))), r.text...)
-		p.add(p.packedHead(db, r), xxhash.Sum64(text))
+		p.addText(db, r)
 	}, func(db int, o *Object) {
 		if c := o.cold(); c != nil {
 			stubs[c.Segment]++

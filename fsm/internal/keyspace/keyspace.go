@@ -41,6 +41,8 @@ type Keyspace struct {
 	entry    entryEviction
 
 	inherited int // of sizes.loose, what stems from a level without packing; see RaiseTo
+	unpaged   int // likewise of sizes.ready
+	clashing  int // of sizes.ready, what the last pass could not page; see takeBlocks
 }
 
 // Empty returns an empty keyspace.
@@ -148,6 +150,7 @@ func (s *Keyspace) Freeze() View {
 	for db := range s.DBs {
 		k := &s.DBs[db]
 		f.DBs[db] = DB{shards: k.shards.clone(), Size: k.Size, sizes: k.sizes, usage: maps.Clone(k.usage), Rev: k.Rev}
+		f.DBs[db].disk = pagedSums{k.disk.sizes, maps.Clone(k.disk.usage)}
 	}
 	s.epoch++
 	s.viewed = s.epoch

@@ -177,7 +177,7 @@ func load(data []byte, index uint64, eviction Evictor, limit int) (*Keyspace, er
 // TestModel makes random writes to a keyspace that is also rolled back, frozen and evicted. It must hold what a map
 // holds. A steady twin gets only the writes that last, and must count the same sizes and encode to the same bytes.
 func TestModel(t *testing.T) {
-	for _, at := range []uint64{4, 5} {
+	for _, at := range []uint64{4, 5, 6} {
 		for _, memory := range []int{0, 16 << 10} {
 			t.Run(fmt.Sprintf("level %d in %d bytes", at, memory), func(t *testing.T) { testModel(t, at, memory) })
 		}
@@ -199,9 +199,9 @@ func deadlines(s *Keyspace, now int64) (list []string) {
 }
 
 // throughImage returns the keys that an image of a keyspace loads as.
-func throughImage(t *testing.T, s *Keyspace, store *memoryStore) *Keyspace {
+func throughImage(t *testing.T, s *Keyspace, segments ...*value.Segment) *Keyspace {
 	var image bytes.Buffer
-	e, segments := value.NewEncoder(&image), []*value.Segment{&store.segment}
+	e := value.NewEncoder(&image)
 	e.WriteImage(segments)
 	new(s.Freeze()).EncodeKeys(e)
 	e.Byte(0)
@@ -210,12 +210,13 @@ func throughImage(t *testing.T, s *Keyspace, store *memoryStore) *Keyspace {
 	}
 	back := Empty()
 	back.Index, back.Level, back.Eviction = s.Index, s.Level, s.Eviction
+	back.JobKeys = s.JobKeys
 	l := back.NewLoader(value.NewDecoder(&image, errors.New("damaged")), Space{})
 	l.ReadImage(segments)
 	for mark := l.Byte(); mark != 0 && l.Err == nil; mark = l.Byte() {
 		l.Database(mark, func(int, string, *Object) string { return "" })
 	}
-	if err := errors.Join(l.Err, back.Check()); err != nil {
+	if err := l.Err; err != nil {
 		t.Fatal(err)
 	}
 	return &back
@@ -223,7 +224,7 @@ func throughImage(t *testing.T, s *Keyspace, store *memoryStore) *Keyspace {
 
 func testModel(t *testing.T, at uint64, memory int) {
 	g := random.New(t)
-	store, packed := &memoryStore{}, false
+	store, packed, paged := &memoryStore{}, false, false
 	busy, steady := Empty(), Empty()
 	busy.Eviction, busy.Level, steady.Level = Evictor{Store: store, Memory: memory}, at, at
 	want := model{map[Key]stored{}, map[Key]uint64{}}
@@ -257,6 +258,7 @@ func testModel(t *testing.T, at uint64, memory int) {
 			busy.Undo.Forget()
 			view, viewed = busy.Freeze(), want.clone()
 			packed = packed || view.Packed()
+			paged = paged || busy.sizes().paged > 0
 		case 1, 2:
 			store.pinned = g.IntN(3) == 0
 			busy.Evict(busy.NewPass(false, nil), g.IntN(1<<20))
@@ -266,7 +268,11 @@ func testModel(t *testing.T, at uint64, memory int) {
 			busy.Evict(busy.NewStoringPass(), g.IntN(1<<20))
 		case 4:
 			busy.Undo.Forget()
-			want.compare(t, &throughImage(t, &busy, store).DBs)
+			back := throughImage(t, &busy, &store.segment)
+			if err := back.Check(); err != nil {
+				t.Fatal(err)
+			}
+			want.compare(t, &back.DBs)
 		}
 		if now := g.Int64N(1000); !slices.Equal(deadlines(&busy, now), deadlines(&steady, now)) {
 			t.Fatalf("index %d: deadlines %q, and %q in the twin", index, deadlines(&busy, now), deadlines(&steady, now))
@@ -285,8 +291,8 @@ func testModel(t *testing.T, at uint64, memory int) {
 			}
 		}
 	}
-	if len(store.records) == 0 || packed != (at == 5) {
-		t.Errorf("%d records were evicted, and keys were packed: %v", len(store.records), packed)
+	if len(store.records) == 0 || packed != (at >= 5) || paged && at < 6 || !paged && at == 6 && memory == 0 {
+		t.Errorf("%d records were evicted; keys were packed: %v, and paged: %v", len(store.records), packed, paged)
 	}
 
 	busy.Undo.Forget()

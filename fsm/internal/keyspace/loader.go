@@ -17,9 +17,11 @@ type Loader struct {
 	beside   sizes // of space.Beside, until that is displaced
 	sums     sizes // of what is decoded
 	pass     *Pass // once memory is short
-	squeezed bool  // not all fits, and the earlier keys were evicted too
+	short    bool  // not all fits
+	squeezed bool  // the values of the earlier keys were evicted too
 	read     [AllDBs]bool
 	due      []uint32 // memory for indexBlock
+	entries  []byte   // likewise for pageIndex
 	scratch  scratch
 }
 
@@ -73,7 +75,8 @@ func (d *Loader) weigh(z sizes) {
 	}
 	e := &d.into.Eviction
 	d.Compacts = e.compacts(&z)
-	switch over := e.excess(z, d.level(), e.forUse(d.level()), 0); {
+	over := e.excess(z, d.level(), e.forUse(d.level()), 0)
+	switch d.short = over.short; {
 	case !d.squeezed && (over.others > 0 || e.tight()):
 		d.squeezed, d.pass = true, e.evictAll(true, true)
 		d.into.Evict(e.evictAll(true, true), math.MaxInt)
@@ -83,20 +86,26 @@ func (d *Loader) weigh(z sizes) {
 	}
 }
 
-// relieve packs the keys so far, if they take too much memory. A Loader fills one shard after the other, so few blocks are built twice.
+// relieve packs or pages the keys so far, if they take too much memory. A Loader fills one shard after the other, so few blocks are built twice.
 func (d *Loader) relieve() {
 	const least = 1 << 20
 	e := &d.into.Eviction
 	all, shorts := d.sums, d.pass != nil && d.pass.others
 	all.pinned += d.beside.resident()
-	if !e.packs(d.level()) || d.sums.loose <= e.looseBudget(all, shorts) && (!shorts || d.sums.inline <= max(e.generation(), least)) {
+	ready := d.sums.ready - d.sums.paged - d.into.clashing
+	pages := d.short && e.pages(d.level()) && ready > e.keyBudget(all, e.Memory/ResidentShare)
+	if !e.packs(d.level()) || !pages && d.sums.loose <= e.looseBudget(all, shorts) && (!shorts || d.sums.inline <= max(e.generation(), least)) {
 		return
 	}
-	if d.sums.loose+d.sums.inline < least && d.into.Count() > shards { // a pass visits all shards
+	gain := d.sums.loose + d.sums.inline
+	if pages {
+		gain += ready
+	}
+	if gain < least && d.into.Count() > shards { // a pass visits all shards
 		return
 	}
 	p := e.evictAll(false, false)
-	p.packer = packer{segments: e.directory(), spiller: &p.spiller, loose: true, shorts: shorts}
+	p.packer = packer{segments: e.directory(), spiller: &p.spiller, loose: true, shorts: shorts, pages: pages}
 	d.into.Evict(p, math.MaxInt)
 	d.sums = d.into.sizes()
 }
@@ -138,6 +147,10 @@ func (d *Loader) added(k *DB, o *Object) {
 // It must not keep its arguments.
 func (d *Loader) Database(mark byte, fault func(db int, key string, o *Object) string) {
 	s, db := d.into, int(mark)-1
+	if mark >= pagedMark && d.Image() {
+		d.paged(int(mark) - pagedMark)
+		return
+	}
 	if mark >= blocksMark && d.Image() {
 		d.blocks(int(mark) - blocksMark)
 		return

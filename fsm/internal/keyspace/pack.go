@@ -10,14 +10,15 @@ import (
 )
 
 // A key is either loose, which is an object in its shard's table, or packed, which is a live record in one of the
-// shard's blocks. Like eviction, that differs between nodes and never shows. A read makes an object of the record
+// shard's blocks or pages. Like eviction, that differs between nodes and never shows. A read makes an object of the record
 // for itself. A write first moves the key to the table, and a later pass packs it again; see repack.go.
 
 // packs are the packed keys of a shard. New ones are merged into the young pack, and that only now and then
 // into the old one. Epoch is that of a bucket.
 type packs struct {
-	ages  [2]pack
-	epoch uint32
+	ages    [2]pack
+	indexes []pageIndex // of the paged keys, the oldest first
+	epoch   uint32
 }
 
 const old, young = 0, 1
@@ -88,7 +89,7 @@ func (k *DB) dropHead(p *pack) {
 	}
 }
 
-// find returns the live record of a key, or a nil pack. Ps may be nil.
+// find returns the live record of a key in a block, or a nil pack. Ps may be nil.
 func (ps *packs) find(hash uint64, key []byte) (*pack, place) {
 	for age := 0; ps != nil && age < len(ps.ages); age++ {
 		if p := &ps.ages[age]; p.live > 0 {
@@ -105,13 +106,10 @@ func (ps *packs) get(hash uint64, key []byte) *Object {
 	if p, at := ps.find(hash, key); p != nil {
 		return p.object(int(at.record))
 	}
+	if index, at := ps.findPaged(hash, key); index >= 0 {
+		return at.object(at.record)
+	}
 	return nil
-}
-
-func (p *pack) object(i int) *Object {
-	var r record
-	r.parse(p.raw(i))
-	return r.object(p.segments)
 }
 
 // all yields the packs that have a block. Ps may be nil.
@@ -123,14 +121,18 @@ func (ps *packs) all(yield func(*pack) bool) {
 	}
 }
 
-// ownPacks copies the shard's packs, but not their blocks, if a frozen view shares them.
+// ownPacks copies the shard's packs, but not their blocks and entries, if a frozen view shares them.
 func (sh *shard) ownPacks(epoch uint32) *packs {
 	if sh.packs == nil {
 		sh.packs = &packs{epoch: epoch}
 	} else if sh.packs.epoch != epoch {
-		sh.packs = &packs{sh.packs.ages, epoch}
+		sh.packs = &packs{sh.packs.ages, slices.Clone(sh.packs.indexes), epoch}
 		for p := range sh.packs.all {
 			p.dead = slices.Clone(p.dead)
+		}
+		for i := range sh.packs.indexes {
+			x := &sh.packs.indexes[i]
+			x.dead, x.runs = slices.Clone(x.dead), slices.Clone(x.runs)
 		}
 	}
 	return sh.packs
@@ -144,9 +146,30 @@ func (s *Keyspace) loosen(k *DB, o *Object) *Object {
 	key := []byte(o.Key)
 	hash := xxhash.Sum64(key)
 	sh := s.writable(k, hash)
-	p, at := sh.ownPacks(s.freezes).find(hash, key)
-	if p == nil {
+	ps := sh.ownPacks(s.freezes)
+	at, found := k.kill(ps, hash, key)
+	if !found {
+		at, found = s.killPaged(k, ps, hash, key)
+	}
+	if !found {
 		return sh.get(hash, key)
+	}
+	k.subtract(new(o.sizes()))
+	cold := o.epoch[2] & coldBit
+	o.epoch = stampOf(s.epoch) // so the undo log need not keep it
+	o.epoch[2] |= cold
+	k.add(new(o.sizes()))
+	sh.set(hash, key, o)
+	k.enter(o)
+	s.Undo.loosened(k, at)
+	return o
+}
+
+// kill marks the record of a key in a block dead, and returns its place. The packs must not be shared.
+func (k *DB) kill(ps *packs, hash uint64, key []byte) (at place, found bool) {
+	p, at := ps.find(hash, key)
+	if p == nil {
+		return at, false
 	}
 	i := int(at.record)
 	if p.dead == nil {
@@ -157,26 +180,23 @@ func (s *Keyspace) loosen(k *DB, o *Object) *Object {
 	var r record
 	r.parse(p.raw(i))
 	k.usage.count(&r, -1)
-	if o.Due != nil {
+	k.garbage += p.heap(i)
+	if r.at != 0 {
 		if k.unlisted--; p.due[p.next] == at.record {
 			k.setHead(p, p.next)
 		}
 	}
-	k.subtract(new(o.sizes()))
-	cold := o.epoch[2] & coldBit
-	o.epoch = stampOf(s.epoch) // so the undo log need not keep it
-	o.epoch[2] |= cold
-	k.add(new(o.sizes()))
-	k.garbage += p.heap(i)
-	sh.set(hash, key, o)
-	k.enter(o)
-	s.Undo.loosened(k, at)
-	return o
+	return at, true
 }
 
 // revive reverts loosen and what has become of the key since. Rollback restores the sums itself.
 func (s *Keyspace) revive(k *DB, at place) {
-	p, i := &k.shards.at(int(at.shard)).ownPacks(s.freezes).ages[at.age], int(at.record)
+	ps := k.shards.at(int(at.shard)).ownPacks(s.freezes)
+	if at.age == pagedAge {
+		s.revivePaged(k, ps, at)
+		return
+	}
+	p, i := &ps.ages[at.age], int(at.record)
 	var r record
 	r.parse(p.raw(i))
 	s.restore(k, string(r.name), nil)
@@ -201,6 +221,9 @@ func (k *DB) Passed(now int64) int {
 		return n
 	}
 	for _, sh := range k.shards.used {
+		for x, r := range sh.packs.runs {
+			n += x.passed(r, now)
+		}
 		for p := range sh.packs.all {
 			if p.head == nil {
 				continue

@@ -141,5 +141,8 @@ func (r *record) sizes() (z sizes) {
 	return z
 }
 
+// deadline returns that of a record that expires. Its key shares the memory of the record.
+func (r *record) deadline() value.Deadline { return value.Deadline{At: r.at, Key: resp.Shared(r.name)} }
+
 // evictable reports whether the record has a string that is worth a stub.
 func (r *record) evictable() bool { return len(r.text) >= MinColdShort }

@@ -16,10 +16,12 @@ type packer struct {
 	garbage  bool // get rid of dead records
 	shorts   bool // evict short strings
 	stores   bool // see NewStoringPass
+	pages    bool // move the records to disk
 
 	fresh   block // its memory is reused
 	slots   []slot
 	scratch []byte
+	pageWriter
 }
 
 const (
@@ -31,7 +33,8 @@ const (
 
 // wants reports whether a database of such sizes has work for the packer.
 func (w *packer) wants(z sizes) bool {
-	return w.stores || w.segments != nil && w.spiller.Sparse != nil || w.loose && z.loose > 0 || w.garbage && z.garbage > 0 || w.shorts && z.inline > 0
+	return w.stores || w.segments != nil && w.spiller.Sparse != nil || w.loose && z.loose > 0 || w.garbage && z.garbage > 0 || w.shorts && z.inline > 0 ||
+		w.pages && z.ready > z.paged
 }
 
 // repack rebuilds the blocks of a shard. It drops the undo log, which refers to records by their places.
@@ -67,10 +70,11 @@ func (w *packer) repack(s *Keyspace, k *DB, at int) {
 	if due[old] || y.live > 0 && (o.block == nil || len(y.data) > len(o.data)/youngShare && frees(o)) {
 		w.merge(s, k, o, y)
 	}
+	w.repage(s, k, ps, viewed)
 	for p := range ps.all {
 		w.store(p)
 	}
-	if o.block == nil && y.block == nil {
+	if o.block == nil && y.block == nil && len(ps.indexes) == 0 {
 		sh.packs = nil
 	}
 }

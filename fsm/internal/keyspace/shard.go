@@ -84,7 +84,7 @@ func (sh *shard) len() int {
 	if sh.packs == nil {
 		return sh.size
 	}
-	return sh.size + sh.packs.ages[old].live + sh.packs.ages[young].live
+	return sh.size + sh.packs.ages[old].live + sh.packs.ages[young].live + sh.packs.pagedKeys()
 }
 
 // set stores an object under its key.
@@ -148,10 +148,21 @@ func (sh *shard) objects(f func(*Object)) {
 			f(p.object(i))
 		}
 	}
+	for at := range sh.packs.pagedRecords {
+		f(at.object(at.record))
+	}
 }
 
 // names is objects with only the keys. Shared says that one is a part of a block, and must be cloned to be kept.
 func (sh *shard) names(f func(key string, shared bool)) {
+	sh.residentNames(f)
+	for at := range sh.packs.pagedRecords {
+		f(resp.Shared(at.name(at.record)), true)
+	}
+}
+
+// residentNames is names without the paged keys.
+func (sh *shard) residentNames(f func(key string, shared bool)) {
 	sh.all(func(o *Object) { f(o.Key, false) })
 	for p := range sh.packs.all {
 		for i := range p.records {

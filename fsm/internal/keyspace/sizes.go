@@ -8,13 +8,14 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-// sizes are the sums that a database keeps of its objects. The first four depend on the data alone.
+// sizes are the sums that a database keeps of its objects. The first five depend on the data alone.
 // The others differ between nodes, and may only decide what is evicted.
 type sizes struct {
 	Bytes    int // what maxmemory limits
 	pinned   int // heap that cannot be evicted
 	volatile int // the part of Bytes that is in keys with a deadline; see exceptJob
 	spare    int // the part of pinned that packing saves, or has saved
+	pageable int // the part of pinned that paging saves on top of that, or has saved
 
 	other      int // heap that can be or is evicted, apart from long lists and streams
 	warmOther  int // the resident part of other
@@ -24,6 +25,8 @@ type sizes struct {
 	loose      int // the part of spare in keys that could be packed as they are. That of other loose keys is in warmOther.
 	inline     int // what it would save to evict the short strings in blocks
 	garbage    int // of dead records
+	ready      int // the part of pageable in keys that are packed, or could be as they are
+	paged      int // the part of ready that is saved
 }
 
 func (z *sizes) add(y *sizes) {
@@ -39,6 +42,9 @@ func (z *sizes) add(y *sizes) {
 	z.loose += y.loose
 	z.inline += y.inline
 	z.garbage += y.garbage
+	z.pageable += y.pageable
+	z.ready += y.ready
+	z.paged += y.paged
 }
 
 func (z *sizes) subtract(y *sizes) {
@@ -54,16 +60,24 @@ func (z *sizes) subtract(y *sizes) {
 	z.loose -= y.loose
 	z.inline -= y.inline
 	z.garbage -= y.garbage
+	z.pageable -= y.pageable
+	z.ready -= y.ready
+	z.paged -= y.paged
 }
 
 // warm returns the resident heap that can be evicted.
 func (z *sizes) warm() int { return z.warmOther + z.warmQueues }
 
 // resident returns the heap that is in use.
-func (z *sizes) resident() int { return z.pinned - z.spare + z.loose + z.inline + z.garbage + z.warm() }
+func (z *sizes) resident() int {
+	return z.pinned - z.spare - z.paged + z.loose + z.inline + z.garbage + z.warm()
+}
 
 // pinnedAt returns the heap that cannot be evicted at a level.
 func (z *sizes) pinnedAt(l uint64) int {
+	if level.PagedKeys.On(l) {
+		return z.pinned - z.spare - z.pageable
+	}
 	if level.PackedKeys.On(l) {
 		return z.pinned - z.spare
 	}
@@ -96,6 +110,8 @@ const (
 	packedKeyHeap      = 18
 	packedDeadlineHeap = 12
 	packedStubHeap     = 18
+	// pagedKeyHeap is all that a paged key takes: its entry, and its share of a run of minRun keys with the longest names.
+	pagedKeyHeap = 10
 	// maxPackedName is the length of the longest name in a block. Packing a longer one copies much and saves little.
 	maxPackedName = 256
 	// MinColdShort is the length from which a string in a block is worth a stub. No integer is so long.
@@ -162,11 +178,14 @@ func (z *sizes) weighKey(name string, expires, packed bool) {
 	if z.spare > 0 && expires {
 		z.spare += deadlineHeap - packedDeadlineHeap
 	}
+	if z.spare > 0 {
+		z.pageable = keyHeap + len(name) + z.pinned - z.spare - pagedKeyHeap
+	}
 	switch {
 	case packed:
-		z.loose = 0
+		z.loose, z.ready = 0, z.pageable
 	case z.loose > 0:
-		z.loose, z.inline = z.spare, 0
+		z.loose, z.inline, z.ready = z.spare, 0, z.pageable
 	default:
 		z.other, z.warmOther = z.other+z.spare, z.warmOther+z.spare
 	}
@@ -259,10 +278,10 @@ func (s *Keyspace) Volatile() (n int) {
 }
 
 // Frees returns by how much the keyspace's Bytes and Pinned fall at least if the key of o is deleted, from level 5 on.
-func (o *Object) Frees() (bytes, pinned int) {
+func (s *Keyspace) Frees(o *Object) (bytes, pinned int) {
 	z := o.sizes()
 	z.add(new(keySizes(len(o.Key))))
-	return z.Bytes, z.pinned - z.spare
+	return z.Bytes, z.pinnedAt(s.Level)
 }
 
 // Bytes estimates the size of the object without its key.
@@ -320,5 +339,5 @@ func bytesOf(dbs *[AllDBs]DB) (n int) {
 // Footprint returns how much heap cannot be evicted, how much is in use in all, and how much eviction has saved.
 func (s *Keyspace) Footprint() (pinned, resident, cold int) {
 	z, pinned := s.sizes(), s.Pinned()
-	return pinned, pinned - z.pinnedAt(s.Level) + z.resident(), z.cold
+	return pinned, pinned - z.pinnedAt(s.Level) + z.resident(), z.cold + z.paged
 }

@@ -2,6 +2,7 @@ package keyspace
 
 import (
 	"fmt"
+	"iter"
 
 	"github.com/trivetdb/trivet/fsm/value"
 )
@@ -39,8 +40,10 @@ func (f *View) SumStubs(add func(segment *value.Segment, records, bytes int)) {
 	for db := range f.DBs {
 		k := &f.DBs[db]
 		k.eachUnpackedStub(func(s value.Stub) { add(s.Segment, 1, int(s.Size)) })
-		for id, sum := range k.usage {
-			add(segmentOf(f.segments, id), sum.records, sum.bytes)
+		for _, used := range [...]usage{k.usage, k.disk.usage} {
+			for id, sum := range used {
+				add(segmentOf(f.segments, id), sum.records, sum.bytes)
+			}
 		}
 	}
 }
@@ -49,9 +52,11 @@ func (f *View) SumStubs(add func(segment *value.Segment, records, bytes int)) {
 func (f *View) EachStub(do func(value.Stub)) {
 	for db := range f.DBs {
 		f.DBs[db].eachUnpackedStub(do)
-		for r := range f.DBs[db].records {
-			if r.cold {
-				do(r.stub(f.segments))
+		for _, records := range [...]iter.Seq[*record]{f.DBs[db].records, f.DBs[db].pagedRecords} {
+			for r := range records {
+				if r.cold {
+					do(r.stub(f.segments))
+				}
 			}
 		}
 	}
@@ -71,12 +76,31 @@ func (k *DB) records(yield func(*record) bool) {
 	}
 }
 
-// eachUnpackedStub calls do with the stubs of stored blocks and of loose keys.
+// pagedRecords is records for all pages, which it reads.
+func (k *DB) pagedRecords(yield func(*record) bool) {
+	var r record
+	for _, sh := range k.shards.used {
+		for at := range sh.packs.pagedRecords {
+			if at.parse(&r); !yield(&r) {
+				return
+			}
+		}
+	}
+}
+
+// eachUnpackedStub calls do with the stubs of stored blocks, of pages and of loose keys.
 func (k *DB) eachUnpackedStub(do func(value.Stub)) {
 	for _, sh := range k.shards.used {
 		for p := range sh.packs.all {
 			if p.isStored() {
 				do(p.stored)
+			}
+		}
+		for _, r := range sh.packs.runs {
+			for _, page := range r.pages {
+				if page.Segment != nil {
+					do(page)
+				}
 			}
 		}
 		if k.cold == 0 {

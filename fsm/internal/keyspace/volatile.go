@@ -2,6 +2,7 @@ package keyspace
 
 import (
 	"iter"
+	"strings"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -24,7 +25,16 @@ func (s *Keyspace) SetJobKeys(j JobKeys) {
 		return
 	}
 	before := s.JobKeys
-	s.Undo.OnUndo(func() { s.JobKeys = before })
+	var paged [AllDBs]int
+	for db := range s.DBs {
+		paged[db] = s.DBs[db].disk.sizes.volatile
+	}
+	s.Undo.OnUndo(func() {
+		s.JobKeys = before
+		for db := range s.DBs {
+			s.DBs[db].disk.sizes.volatile = paged[db]
+		}
+	})
 	s.JobKeys = j
 	s.countVolatile()
 }
@@ -42,7 +52,7 @@ func (s *Keyspace) exceptJob(z *sizes, name string) *sizes {
 func (s *Keyspace) countVolatile() {
 	for db := range s.DBs {
 		k := &s.DBs[db]
-		k.volatile = 0
+		k.volatile, k.disk.sizes.volatile = 0, 0
 		if k.Expiring() == 0 {
 			continue
 		}
@@ -52,6 +62,10 @@ func (s *Keyspace) countVolatile() {
 		for r := range k.records {
 			k.volatile += s.exceptJob(new(r.sizes()), resp.Shared(r.name)).volatile
 		}
+		for r := range k.pagedRecords {
+			k.disk.sizes.volatile += s.exceptJob(new(r.sizes()), resp.Shared(r.name)).volatile
+		}
+		k.volatile += k.disk.sizes.volatile
 	}
 }
 
@@ -71,17 +85,31 @@ func (s *Keyspace) Earliest() iter.Seq2[int, *value.Deadline] {
 	}
 }
 
-// nextVolatile returns the deadline of the next volatile key in the pack that has d, or nil.
+// nextVolatile returns the deadline of the next volatile key in the pack or run that has d, or nil.
 func (s *Keyspace) nextVolatile(db int, d *value.Deadline) *value.Deadline {
 	key := []byte(d.Key)
 	hash := xxhash.Sum64(key)
-	p, _ := s.DBs[db].shards.at(int(hash>>(64-shardBits))).packs.find(hash, key)
+	ps := s.DBs[db].shards.at(int(hash >> (64 - shardBits))).packs
+	if index, at := ps.findPaged(hash, key); index >= 0 {
+		return s.nextPagedVolatile(&ps.indexes[index], at)
+	}
+	p, _ := ps.find(hash, key)
 	if p == nil {
 		return nil
 	}
 	for i := p.liveDue(p.searchDue(p.due, d.At, key) + 1); i < len(p.due); i = p.liveDue(i + 1) {
 		if _, name := p.deadline(p.due[i]); !s.JobKeys.HoldsJob(resp.Shared(name)) {
 			return p.dueAt(i)
+		}
+	}
+	return nil
+}
+
+func (s *Keyspace) nextPagedVolatile(x *pageIndex, behind spot) *value.Deadline {
+	behind.record++
+	for _, d := range x.nextDue(x.runOf(behind.number), behind) {
+		if !s.JobKeys.HoldsJob(d.Key) {
+			return &value.Deadline{At: d.At, Key: strings.Clone(d.Key)} // or the caller would keep each page
 		}
 	}
 	return nil

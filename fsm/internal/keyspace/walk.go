@@ -39,13 +39,16 @@ func (k *DB) VisitPage(m Meter, cursor uint64, count int, visit func(key string)
 	for at := shardOf(cursor); at < shards; at++ {
 		sh := k.shards.at(at)
 		m.Charge(1 + cost.Times(sh.len(), keyLook))
-		part = slices.Grow(part[:0], sh.len())
-		sh.names(func(key string, shared bool) {
+		// Behind the keys that are asked for may come one with the same hash as the last, and then the next cursor.
+		var unread int
+		part = slices.Grow(part[:0], sh.len()-sh.packs.pagedKeys())
+		part, unread = sh.packs.firstPaged(part, at, cursor, min(max(count, 0), sh.len())+2)
+		sh.residentNames(func(key string, shared bool) {
 			if h := value.HashOf(key); h >= cursor {
 				part = append(part, hashedKey{h, key, shared})
 			}
 		})
-		m.Charge(cost.Sort(len(part), 0))
+		m.Charge(cost.Sort(len(part)+unread, 0))
 		sortByHash(part)
 		for _, one := range part {
 			if count <= 0 && one.hash != last {
