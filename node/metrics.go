@@ -108,9 +108,9 @@ func (m *metrics) observe(n *reporter, c *clock.Clock, front *server.Server, cat
 		func() float64 { return float64(n.replica.Summary().Bytes) })
 	gauge("trivet_data_resident_bytes", "Estimated memory that keys and values take on this node.",
 		func() float64 { return float64(n.replica.Summary().Footprint.Resident) })
-	gauge("trivet_data_cold_bytes", "Estimated size of the values that this node keeps only on disk.",
+	gauge("trivet_data_cold_bytes", "Estimated size of the keys and values that this node keeps only on disk.",
 		func() float64 { return float64(n.replica.Summary().Footprint.Cold) })
-	gauge("trivet_data_pinned_bytes", "Resident data that cannot move to disk, such as keys.",
+	gauge("trivet_data_pinned_bytes", "Resident data that cannot move to disk, such as large sorted sets and a few bytes of each key.",
 		func() float64 { return float64(n.replica.Summary().Footprint.Pinned) })
 	gauge("trivet_data_pinned_limit_bytes", "Pinned size at which writes that add data fail; 0 for no limit.",
 		func() float64 { return float64(n.replica.Summary().Footprint.PinnedLimit) })
