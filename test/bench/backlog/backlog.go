@@ -45,7 +45,7 @@ func scenarios(o Options) []Scenario {
 		{[]string{"rq1"}, perJob(o.Jobs, 4*time.Millisecond), rq1.measure},
 		{[]string{"sidekiq"}, perJob(o.Jobs, 2*time.Millisecond), sidekiq.measure},
 		{[]string{"keys"}, perJob(o.Keys, 200*time.Microsecond), measureKeys},
-		{[]string{"results"}, perJob(o.Keys, 50*time.Microsecond), measureResults},
+		{[]string{"results", "beside", "traffic"}, perJob(o.Results, 50*time.Microsecond), measureResults},
 		{[]string{"jobkeys"}, perJob(o.JobKeys, 200*time.Microsecond), measureJobKeys},
 		{[]string{"feeds"}, 10 * time.Minute, feeds().measure},
 		{[]string{"lists"}, 10 * time.Minute, smallLists().measure},

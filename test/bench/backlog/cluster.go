@@ -123,6 +123,14 @@ func (c *cluster) resident() (Size, error) {
 	})
 }
 
+// peakResident returns the highest RSS that any node has had since its start.
+func (c *cluster) peakResident() (Size, error) {
+	return c.largest(func(_ int, p *peer.Process) (int64, error) {
+		_, peak, err := p.Resident()
+		return peak, err
+	})
+}
+
 // bytesWritten returns the most that any node has written, across restarts.
 func (c *cluster) bytesWritten() (Size, error) {
 	return c.largest(func(i int, p *peer.Process) (int64, error) {

@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	goalJobKeys = 6_000_000
-	sampleJobs  = 20_000 // that real workers run
+	goalJobKeys = 25_000_000 // on 1 GiB
+	sampleJobs  = 20_000     // that real workers run
 	bullPrefix  = "bull:backlog:"
 )
 
@@ -82,6 +82,10 @@ func measureJobKeys(ctx context.Context, e *Env) (err error) {
 		if err := t.fill(ctx, e.JobKeys); err != nil {
 			return err
 		}
+		peak, err := c.peakResident()
+		if err != nil {
+			return err
+		}
 		took, err := c.restart(ctx, syscall.SIGKILL, func() error { return t.holds(ctx) })
 		if err != nil {
 			return err
@@ -92,8 +96,8 @@ func measureJobKeys(ctx context.Context, e *Env) (err error) {
 		}
 		t.result.Drain, t.result.Restart = float64(sample)/time.Since(begin).Seconds(), took.Seconds()
 		e.Goal(report.Goal{
-			Name: fmt.Sprintf("BullMQ jobs on nodes of %v", c.limit), Bound: goalJobKeys, AtLeast: true, Unit: "jobs", Measured: float64(e.JobKeys),
-			Note: fmt.Sprintf("workers ran %d of them after a restart of %.1f s; %s", sample, took.Seconds(), t.summary()),
+			Name: fmt.Sprintf("BullMQ jobs on nodes of %v", c.limit), Bound: goalJobKeys * c.limit.in(gib), AtLeast: true, Unit: "jobs", Measured: float64(e.JobKeys),
+			Note: fmt.Sprintf("workers ran %d of them after a restart of %.1f s; %s; peak RSS %v", sample, took.Seconds(), t.summary(), peak),
 		})
 		return t.reportFigures()
 	})

@@ -1,12 +1,10 @@
 package backlog
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
-	"net"
-	"strings"
+	"strconv"
 	"syscall"
 	"time"
 
@@ -16,9 +14,9 @@ import (
 )
 
 const (
-	goalKeys    = 5_000_000
-	goalResults = 2_500_000
-	resultSize  = 100
+	goalKeys   = 5_000_000
+	resultLife = 24 * time.Hour
+	resultSize = 100
 )
 
 // resultKey returns the name of result n, of 53 bytes as Celery's.
@@ -28,11 +26,12 @@ func resultKey(j *job, n int64) string {
 }
 
 // storeResults stores the results from..to as Celery does.
-func storeResults(ctx context.Context, addr string, from, to int64) error {
+func storeResults(ctx context.Context, addr string, from, to int64, life time.Duration) error {
 	var j job
+	seconds := strconv.Itoa(int(life.Seconds()))
 	return pipeline(ctx, addr, from, to, func(c *load.Conn, from, to int64) {
 		for n := from; n < to; n++ {
-			c.Begin(1, "SETEX", resultKey(&j, n), "86400")
+			c.Begin(1, "SETEX", resultKey(&j, n), seconds)
 			c.Arg(j[jobSize-resultSize:])
 		}
 	}, func(c *load.Conn, from, to int64) error {
@@ -114,7 +113,7 @@ func (f *keyFigures) measure(ctx context.Context, e *Env, m peer.Machine, kind p
 					return err
 				}
 			}
-			if err := storeResults(ctx, c.addr(), 0, e.Keys); err != nil {
+			if err := storeResults(ctx, c.addr(), 0, e.Keys, resultLife); err != nil {
 				return err
 			}
 			resident, err := c.resident()
@@ -178,53 +177,4 @@ func (f *keyFigures) search(ctx context.Context, addr string) error {
 	}
 	f.scan = time.Since(began).Round(time.Millisecond)
 	return <-done
-}
-
-// fillWithResults stores results until a producer is refused, and returns how many it has accepted a job beside.
-// Results themselves would be taken for longer, since they come from workers.
-func fillWithResults(ctx context.Context, addr string, most int64) (stored int64, err error) {
-	const step = 10_000
-	// A producer on the workers' host could borrow from their headroom.
-	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2)}}
-	producer, err := dialer.DialContext(ctx, "tcp", addr)
-	if err != nil {
-		return 0, err
-	}
-	defer producer.Close()
-	for replies := bufio.NewReader(producer); stored < most; stored = min(stored+step, most) {
-		if err := storeResults(ctx, addr, stored, min(stored+step, most)); err != nil {
-			return 0, err
-		}
-		fmt.Fprintf(producer, "LPUSH celery %01000d\r\n", stored) // if it fails, so does the read
-		switch reply, err := replies.ReadString('\n'); {
-		case strings.HasPrefix(reply, "-OOM"):
-			return stored, nil
-		case !strings.HasPrefix(reply, ":"):
-			return 0, errors.Join(fmt.Errorf("the reply to a push is %q", reply), err)
-		}
-	}
-	return stored, nil
-}
-
-// measureResults fills a cluster with results, and reads a sample after a restart.
-func measureResults(ctx context.Context, e *Env) error {
-	return withCluster(ctx, e.Machine, peer.Trivet, e.Memory, func(ctx context.Context, c *cluster) error {
-		stored, err := fillWithResults(ctx, c.addr(), e.Keys)
-		if err != nil {
-			return err
-		}
-		if err := c.settle(ctx); err != nil {
-			return err
-		}
-		took, err := c.restart(ctx, syscall.SIGKILL, func() error { return checkResults(ctx, c.addr(), stored, stored/10) })
-		if err != nil {
-			return err
-		}
-		err = checkResults(ctx, c.addr(), stored, 97)
-		e.Goal(report.Goal{
-			Name: fmt.Sprintf("Celery results on nodes of %v", c.limit), Bound: goalResults, AtLeast: true, Unit: "keys", Measured: float64(stored),
-			Note: fmt.Sprintf("of at most %d; peak anonymous memory %v; restart after a crash %.1f s", e.Keys, Size(c.peakMemory.Load()), took.Seconds()),
-		})
-		return err
-	})
 }

@@ -20,6 +20,7 @@ type Options struct {
 	Memory            Size  // of a node
 	Jobs, RunJobs     int64 // that a library adds, and that it runs
 	Keys, JobKeys     int64 // results, and jobs that are written without their library
+	Results           int64 // on nodes with a memory limit
 	LibraryMemory     Size
 	OthersMemory      Size // of a node of RabbitMQ or Kvrocks
 	SingleNode        bool
@@ -35,8 +36,9 @@ func (o *Options) Register(flags *flag.FlagSet) {
 	flags.Var(&o.Memory, "memory", "with -backlog, the memory `size` of a node (default: 512MiB)")
 	flags.Int64Var(&o.Jobs, "jobs", 0, "with -backlog, how many jobs a library adds (default: 2000000; 1000 with -short)")
 	flags.Int64Var(&o.RunJobs, "run-jobs", 0, "with -backlog, how many of the jobs a library's workers run (default: all)")
-	flags.Int64Var(&o.Keys, "keys", 0, "with -backlog, how many results the rows keys and results store (default: 5000000; 10000 with -short)")
-	flags.Int64Var(&o.JobKeys, "job-keys", 0, "with -backlog, how many jobs the row jobkeys stores (default: 6000000; 2000 with -short)")
+	flags.Int64Var(&o.Keys, "keys", 0, "with -backlog, how many results the row keys stores (default: 5000000; 10000 with -short)")
+	flags.Int64Var(&o.Results, "results", 0, "with -backlog, how many results the row results stores (default: 20000000 on 512MiB, 50000000 on 1GiB; 10000 with -short)")
+	flags.Int64Var(&o.JobKeys, "job-keys", 0, "with -backlog, how many jobs the row jobkeys stores (default: 25000000; 2000 with -short)")
 	flags.Var(&o.LibraryMemory, "library-memory", "with -backlog, the memory `size` of a node for the libraries and the row cpu (default: 1GiB)")
 	flags.Var(&o.OthersMemory, "others-memory", "with -backlog, the memory `size` of a node of RabbitMQ or Kvrocks (default: 4GiB)")
 	flags.BoolVar(&o.SingleNode, "single-node", false, "with -backlog, run one node of trivet, which shares no cores with other nodes")
@@ -50,18 +52,20 @@ func (o *Options) Register(flags *flag.FlagSet) {
 func (o Options) Resolve(short bool) (Options, error) {
 	if short {
 		o.Jobs, o.Keys, o.JobKeys = cmp.Or(o.Jobs, 1000), cmp.Or(o.Keys, 10_000), cmp.Or(o.JobKeys, 2000)
+		o.Results = cmp.Or(o.Results, 10_000)
 		o.Size, o.BackupSize = cmp.Or(o.Size, 16*mib), cmp.Or(o.BackupSize, 16*mib)
 	}
 	o.Size, o.BackupSize = cmp.Or(o.Size, goalSize), cmp.Or(o.BackupSize, goalBackupSize)
 	o.Memory, o.LibraryMemory, o.OthersMemory = cmp.Or(o.Memory, 512*mib), cmp.Or(o.LibraryMemory, gib), cmp.Or(o.OthersMemory, 4*gib)
 	o.Jobs, o.Keys, o.JobKeys = cmp.Or(o.Jobs, goalJobs), cmp.Or(o.Keys, goalKeys), cmp.Or(o.JobKeys, goalJobKeys)
+	o.Results = cmp.Or(o.Results, goalResults(o.Memory))
 	o.RunJobs = cmp.Or(o.RunJobs, o.Jobs)
 	var errs []error
 	if o.Jobs < 2 || o.RunJobs < 1 || o.RunJobs > o.Jobs {
 		errs = append(errs, errors.New("-jobs must be at least 2, and -run-jobs between 1 and -jobs"))
 	}
-	if o.Keys < 100 || o.JobKeys < 100 {
-		errs = append(errs, errors.New("-keys and -job-keys must be at least 100"))
+	if o.Keys < 100 || o.Results < 100 || o.JobKeys < 100 {
+		errs = append(errs, errors.New("-keys, -results and -job-keys must be at least 100"))
 	}
 	if (o.wants("cpu") || o.wants("keys")) && o.Before == "" {
 		errs = append(errs, errors.New("the rows cpu and keys need -before COMMIT"))

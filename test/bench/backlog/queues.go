@@ -36,7 +36,7 @@ func (p plan) measure(ctx context.Context, e *Env) error {
 			return err
 		}
 		if p.rates {
-			if err := measureRates(ctx, t); err != nil {
+			if err := measureRates(ctx, t, fmt.Sprintf(" with a backlog of %v", t.size()), 0.7); err != nil {
 				return err
 			}
 		}

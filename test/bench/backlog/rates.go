@@ -21,8 +21,9 @@ const (
 	probeEvery = 40 * time.Millisecond
 )
 
-// measureRates compares the full list with an empty one on a second cluster, by turns.
-func measureRates(ctx context.Context, full *trial) error {
+// measureRates compares a list with an empty one on a second cluster, by turns. With says what else the first
+// cluster has, and least is the goal for the rates.
+func measureRates(ctx context.Context, full *trial, with string, least float64) error {
 	e := full.env
 	return withCluster(ctx, e.Machine, peer.Trivet, e.Memory, func(ctx context.Context, c *cluster) error {
 		trials := [2]*trial{full, newTrial(e, "empty list", c, full.queue)}
@@ -41,10 +42,10 @@ func measureRates(ctx context.Context, full *trial) error {
 				workersPop[side] = append(workersPop[side], w.pop)
 			}
 		}
-		with, against := fmt.Sprintf(" with a backlog of %v", full.size()), "an empty queue"
-		e.Goal(push.goal(report.Goal{Name: "pipelined push" + with, Against: against, Bound: 0.7, AtLeast: true}, "%.0f jobs/s"))
-		e.Goal(pop.goal(report.Goal{Name: "pipelined pop" + with, Against: against, Bound: 0.7, AtLeast: true}, "%.0f jobs/s"))
-		e.Goal(workersPop.goal(report.Goal{Name: fmt.Sprintf("pop by %d workers%s", popWorkers, with), Against: against, Bound: 0.7, AtLeast: true}, "%.0f jobs/s"))
+		const against = "an empty queue"
+		e.Goal(push.goal(report.Goal{Name: "pipelined push" + with, Against: against, Bound: least, AtLeast: true}, "%.0f jobs/s"))
+		e.Goal(pop.goal(report.Goal{Name: "pipelined pop" + with, Against: against, Bound: least, AtLeast: true}, "%.0f jobs/s"))
+		e.Goal(workersPop.goal(report.Goal{Name: fmt.Sprintf("pop by %d workers%s", popWorkers, with), Against: against, Bound: least, AtLeast: true}, "%.0f jobs/s"))
 		e.Goal(p99.goal(report.Goal{Name: "p99 of another queue" + with, Against: against, Bound: 2}, "%.1f ms"))
 		return nil
 	})

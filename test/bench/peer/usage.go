@@ -19,6 +19,41 @@ func (p *Process) Written() (int64, error) {
 	return int64(n), err
 }
 
+// Read returns the bytes that the process has fetched from storage since it last started.
+func (p *Process) Read() (int64, error) {
+	n, err := count(fmt.Sprintf("/proc/%d/io", p.cmd.Process.Pid), "read_bytes")
+	return int64(n), err
+}
+
+// Metric returns a metric without labels of trivet's i-th node.
+func (s *Server) Metric(ctx context.Context, i int, name string) (float64, error) {
+	text, err := get(ctx, "http://"+s.HTTP[i]+"/metrics")
+	if err != nil {
+		return 0, err
+	}
+	_, rest, found := strings.Cut(text, "\n"+name+" ")
+	if !found {
+		return 0, fmt.Errorf("there is no metric %s", name)
+	}
+	number, _, _ := strings.Cut(rest, "\n")
+	return strconv.ParseFloat(number, 64)
+}
+
+func get(ctx context.Context, url string) (string, error) {
+	request, err := http.NewRequestWithContext(ctx, "GET", url, nil)
+	if err != nil {
+		return "", err
+	}
+	request.Close = true
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return "", err
+	}
+	defer response.Body.Close()
+	body, err := io.ReadAll(response.Body)
+	return string(body), err
+}
+
 // DiskUsage returns the bytes allocated to the files in the process's directory.
 func (p *Process) DiskUsage() (sum int64, err error) {
 	err = filepath.WalkDir(p.Dir, func(_ string, entry fs.DirEntry, err error) error {
@@ -38,25 +73,14 @@ func (p *Process) DiskUsage() (sum int64, err error) {
 }
 
 // LiveHeap makes trivet's i-th node collect its garbage, and returns the bytes that remain.
-func (s *Server) LiveHeap(ctx context.Context, i int) (int64, error) {
-	var profile []byte
+func (s *Server) LiveHeap(ctx context.Context, i int) (_ int64, err error) {
+	var profile string
 	for range 2 { // a sync.Pool survives one collection
-		request, err := http.NewRequestWithContext(ctx, "GET", "http://"+s.Profiles[i]+"/debug/pprof/heap?gc=1&debug=1", nil)
-		if err != nil {
-			return 0, err
-		}
-		request.Close = true
-		response, err := http.DefaultClient.Do(request)
-		if err != nil {
-			return 0, err
-		}
-		profile, err = io.ReadAll(response.Body)
-		response.Body.Close()
-		if err != nil {
+		if profile, err = get(ctx, "http://"+s.Profiles[i]+"/debug/pprof/heap?gc=1&debug=1"); err != nil {
 			return 0, err
 		}
 	}
-	_, rest, found := strings.Cut(string(profile), "\n# HeapAlloc = ")
+	_, rest, found := strings.Cut(profile, "\n# HeapAlloc = ")
 	if !found {
 		return 0, fmt.Errorf("the heap profile has no HeapAlloc: %.200q", profile)
 	}
