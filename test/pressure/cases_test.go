@@ -206,19 +206,30 @@ func copyPastLimit(l *lab, c *client) {
 	l.snapshot() // in which the copies share nothing
 }
 
+// pinMost takes four fifths of the pinned limit with keys whose names are too long for the disk, and returns how many.
+// A few million small keys then reach the limit, and have no spare memory around them.
+func (c *client) pinMost() (keys int) {
+	for s := c.status(); s.Pinned < s.PinnedLimit/5*4; s = c.status() {
+		c.mustAll(loop(keys, keys+2000, 1000, `redis.call('SET', pad .. i, 1)`))
+		keys += 2000
+	}
+	return keys
+}
+
 func backupDoublesKeys(l *lab, c *client) {
 	const set = `redis.call('SET', 'result:' .. i, i .. pad, 'EX', 86400)`
-	keys := 0
+	keys, others := 0, c.pinMost()
 	for s := c.status(); s.Pinned <= s.PinnedLimit/100*98 && c.accepted(loop(keys, keys+2000, 94, set)); s = c.status() {
 		keys += 2000
 	}
 	defer l.background(l.slowBackup)()
 	l.sleep(time.Second)
 	c.fill(keys, 94, set)
-	c.expect(keys, "DBSIZE")
+	c.expect(keys+others, "DBSIZE")
 }
 
 func fillWithSmallJobs(_ *lab, c *client) {
+	c.pinMost()
 	jobs := c.fillUp(114, `redis.call('SET', 'job:' .. i, i .. pad) redis.call('LPUSH', 'wait', i)`)
 	c.expect(jobs, "LLEN", "wait")
 }
@@ -364,7 +375,7 @@ func largestJobsAtTheLimit(l *lab, c *client) {
 	for i := range jobs {
 		c.must("LPUSH", "celery", fmt.Sprintf(`{"id": "%d", "headers": {"task": "t"}, "properties": {}, "body": "%s"}`, i, strings.Repeat("cXFx", 15e6)))
 	}
-	const key = `string.rep('k', 200) .. i`
+	const key = `string.rep('k', 300) .. i`
 	keys := c.fillUp(1, `redis.call('SET', `+key+`, i, 'EX', 86400)`)
 	c.admitWorkers()
 	defer l.background(func(ctx context.Context) {

@@ -74,8 +74,8 @@ func (d dice) size() int { return d.logScale(pick(d, 1, 1, 1000), largestElement
 func (d dice) shape(prefix string, size, bytes int) *shape {
 	s := &shape{kind: d.kind(), prefix: prefix, size: size, ttl: d.percent(25)}
 	s.prefix += text(d.IntN(80))
-	if len(s.prefix) > 70 { // packed keys are small, so few shapes would reach the pinned limit with them
-		s.prefix += text(165)
+	if len(s.prefix) > 70 { // only names of over 256 bytes are pinned, so few shapes would reach the limit otherwise
+		s.prefix += text(190)
 	}
 	if (s.is(spec.Hash) || s.is(spec.Stream)) && d.percent(60) {
 		s.fields = d.between(1, 50)
