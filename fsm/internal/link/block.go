@@ -15,6 +15,8 @@ type Block struct {
 	Time  int64  // if it marks one, in milliseconds since 1970. All before the first mark of a second is older.
 	Event string // describes a flush or a purge; it has users' text
 	Flush bool   // the event concerns a whole database
+	// Changes is false if the block only marks the time.
+	Changes bool
 }
 
 // manyKeys is how many one request deletes for that to be an event. RQ, BullMQ and asynq purge so.
@@ -44,11 +46,22 @@ func (r *BlockReader) visit(args [][]byte) {
 		r.Each(r.db, args[len(replication.TryWords):])
 	case !carries(args, replication.NoteScript):
 		r.Each(r.db, args)
-	case len(args) > skippedAt+1:
+	case len(args) > skippedAt+1 && !isMark(args):
 		if r.skipped, _ = num.Parse(args[skippedAt]); len(args) > commandAt {
 			r.Each(r.db, args[commandAt:])
 		}
 	}
+}
+
+// isMark reports whether a command marks the time.
+func isMark(args [][]byte) bool {
+	return len(args) >= 5 && carries(args, replication.NoteScript) && string(args[3]) == replication.NoteTime
+}
+
+// isFraming reports whether a command only says how others are to be run.
+func isFraming(args [][]byte) bool {
+	name := string(args[0])
+	return name == "SELECT" || name == "MULTI" || name == "EXEC"
 }
 
 // Next describes the block at the start of b.
@@ -61,6 +74,7 @@ func (r *BlockReader) Next(b []byte) (block Block, err error) {
 		}
 		block.Size += size
 		r.visit(r.args)
+		block.Changes = block.Changes || !isMark(r.args) && !isFraming(r.args)
 		switch last := r.args[len(r.args)-1]; string(r.args[0]) {
 		case "MULTI", "EXEC":
 			inMulti = string(r.args[0]) == "MULTI"
@@ -69,7 +83,7 @@ func (r *BlockReader) Next(b []byte) (block Block, err error) {
 				first = r.args[1]
 			}
 		case "EVAL":
-			if len(r.args) >= 5 && carries(r.args, replication.NoteScript) && string(r.args[3]) == replication.NoteTime {
+			if isMark(r.args) {
 				block.Time, _ = noteClock(r.args[4])
 			}
 		case "PING":
