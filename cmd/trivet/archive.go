@@ -103,7 +103,7 @@ func (f *archiveFlags) check(cmd *cobra.Command, path string) error {
 	if err != nil {
 		return err
 	}
-	names, err := dir.List(cmd.Context())
+	names, err := dir.List(cmd.Context(), "")
 	found := !a.Empty()
 	for _, name := range names {
 		if strings.HasSuffix(name, ".backup") {

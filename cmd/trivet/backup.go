@@ -115,7 +115,10 @@ func saveBackup(ctx context.Context, c *admin.Client, format []string, to backup
 		s, _, _ := c.Status(ctx) // the user may only be allowed to take backups
 		return s.Node.DataBytes
 	}
+	ready := download.KeepAlive() // the store may be unavailable at first
+	defer ready()
 	err = to.Save(ctx, estimate, func(w io.Writer) (err error) {
+		ready()
 		info, err = download.CopyTo(w)
 		if err == nil && info.Lost != "" && !force {
 			return fmt.Errorf("an RDB file cannot hold all data. It would lack %s\nTake a backup in trivet's format, or add --force to leave that out", display.Escape(info.Lost))

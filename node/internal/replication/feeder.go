@@ -76,6 +76,13 @@ func (r *attached) name() string {
 	return cmp.Or(fmt.Sprintf("%.128s", r.Cluster), net.JoinHostPort(r.host(), strconv.Itoa(r.Port)))
 }
 
+func (r *attached) writer() timedWriter {
+	if r.Archive {
+		return timedWriter{r.conn, archivePatience}
+	}
+	return timedWriter{r.conn, silence}
+}
+
 // gather is how long effects are collected before they are sent, which saves system calls.
 const gather = 10 * time.Millisecond
 
@@ -225,7 +232,7 @@ func (f *Feeder) keep(ctx context.Context, r *attached, id string) error {
 
 // send sends the view, if there is one, and then the stream, if there is one.
 func (f *Feeder) send(ctx context.Context, r *attached, from *tail, view *fsm.Frozen, h backup.Header) error {
-	out := timedWriter{r.conn}
+	out := r.writer()
 	if from == nil {
 		return cmp.Or(f.sendData(r, view, h), errors.New("it asked only for a copy of the data, which was sent"))
 	}
@@ -269,7 +276,7 @@ func (f *Feeder) sendData(r *attached, view *fsm.Frozen, h backup.Header) error 
 	f.cfg.Log.Info("sending a full sync to an external replica", "replica", r.conn.RemoteAddr(), "keys", h.Keys, "standby", r.Cluster != "" && !r.Archive, "archive", r.Archive)
 	w := bufio.NewWriterSize(writerFunc(func(b []byte) (int, error) {
 		defer r.hear()
-		return timedWriter{r.conn}.Write(b)
+		return r.writer().Write(b)
 	}), copySize)
 	if !r.Old {
 		fmt.Fprintf(w, "+FULLRESYNC %s %d\r\n", cmp.Or(at.ID, fmt.Sprintf("%040d", 0)), at.Offset)

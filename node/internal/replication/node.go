@@ -42,6 +42,8 @@ type Disk struct {
 
 const (
 	silence = psync.Silence
+	// archivePatience is how long an archiver may take nothing. It waits five minutes for its store.
+	archivePatience = 6 * time.Minute
 	// beat is the time between heartbeats, and between acknowledgements.
 	beat = time.Second
 	// copySize is how many bytes are read or written at once.
@@ -49,12 +51,15 @@ const (
 )
 
 // A timedWriter gives each write a deadline.
-type timedWriter struct{ net.Conn }
+type timedWriter struct {
+	net.Conn
+	patience time.Duration
+}
 
 func (w timedWriter) Write(b []byte) (int, error) {
 	written := 0
 	for written < len(b) {
-		_ = w.SetWriteDeadline(time.Now().Add(silence)) // a closed connection fails the write
+		_ = w.SetWriteDeadline(time.Now().Add(w.patience)) // a closed connection fails the write
 		n, err := w.Conn.Write(b[written:min(len(b), written+copySize)])
 		if written += n; err != nil {
 			return written, err

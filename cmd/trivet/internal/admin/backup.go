@@ -56,6 +56,9 @@ func (c *Client) Backup(ctx context.Context, format ...string) (*Download, error
 // Close closes the connection.
 func (d *Download) Close() error { return d.s.close() }
 
+// KeepAlive keeps the node waiting until stop is called, for a caller that is not ready to read.
+func (d *Download) KeepAlive() (stop func()) { return d.s.keepAlive() }
+
 // CopyTo writes the backup to out and verifies it. After an error, what was written must be
 // discarded. The node sends bulk strings, then an array of their total length and SHA-256.
 func (d *Download) CopyTo(out io.Writer) (info BackupInfo, err error) {

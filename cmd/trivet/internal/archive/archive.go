@@ -34,7 +34,7 @@ func (r run) has(stream string, offset int64) bool {
 
 // Open lists a directory, which may have other files too.
 func Open(ctx context.Context, dir backupstore.Dir) (*Archive, error) {
-	names, err := dir.List(ctx)
+	names, err := dir.List(ctx, "")
 	if err != nil {
 		return nil, err
 	}

@@ -5,12 +5,11 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"net/http"
 	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 
-	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 )
 
@@ -19,14 +18,15 @@ import (
 type credentialSources struct {
 	mu       sync.Mutex
 	failures map[string]error // by source, of its last attempt
+	overdue  atomic.Bool      // the credentials in use could not be renewed
 }
 
 // chain returns the credentials of the first source that has any.
 func (c *credentialSources) chain(role *credentials.IAM) *credentials.Credentials {
 	return credentials.NewChainCredentials([]credentials.Provider{
-		source{&credentials.EnvAWS{}, "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY", c},
-		source{&profile{}, "the AWS profile", c},
-		source{role, "the IAM role", c},
+		&source{Provider: &credentials.EnvAWS{}, name: "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY", all: c},
+		&source{Provider: &profile{}, name: "the AWS profile", all: c},
+		&source{Provider: role, name: "the IAM role", all: c},
 	})
 }
 
@@ -39,11 +39,9 @@ func (c *credentialSources) record(name string, err error) {
 	c.failures[name] = err
 }
 
-// explain adds the sources' errors to an error of the store, if that is a refusal. Stores differ in
-// how they refuse an anonymous request: 400, 401 or 403.
+// explain adds the sources' errors to an error of the store, if that is a refusal.
 func (c *credentialSources) explain(err error) error {
-	status := minio.ToErrorResponse(err).StatusCode
-	if status != http.StatusBadRequest && status != http.StatusUnauthorized && status != http.StatusForbidden {
+	if !isRefusal(err) {
 		return err
 	}
 	c.mu.Lock()
@@ -60,21 +58,31 @@ func (c *credentialSources) explain(err error) error {
 	return errors.Join(errs...)
 }
 
-// A source is a provider of credentials that records its errors.
+// A source is a provider of credentials that records its errors. The chain calls it under a lock.
 type source struct {
 	credentials.Provider
 	name string
 	all  *credentialSources
+	last credentials.Value // that it has provided
 }
 
-// RetrieveWithCredContext implements credentials.Provider.
-func (s source) RetrieveWithCredContext(cc *credentials.CredContext) (credentials.Value, error) {
+// RetrieveWithCredContext implements credentials.Provider. Credentials are renewed well before they expire, so if that
+// fails it returns the old ones, and the next request tries again.
+func (s *source) RetrieveWithCredContext(cc *credentials.CredContext) (credentials.Value, error) {
 	value, err := s.Provider.RetrieveWithCredContext(cc)
 	failure := err
 	if err == nil && (value.AccessKeyID == "") != (value.SecretAccessKey == "") {
 		failure = errors.New("only one of the two is set")
 	}
 	s.all.record(s.name, failure)
+	if err != nil && s.last.AccessKeyID != "" {
+		s.all.overdue.Store(true)
+		return s.last, nil
+	}
+	if err == nil && value.AccessKeyID != "" {
+		s.last = value
+		s.all.overdue.Store(false)
+	}
 	return value, err
 }
 

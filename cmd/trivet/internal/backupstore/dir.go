@@ -21,12 +21,16 @@ import (
 // A Dir is a directory or an S3 prefix. A file appears in it only when it is whole and durable.
 type Dir interface {
 	Path(name string) string
-	List(ctx context.Context) ([]string, error)
+	// List returns the names that sort after one, or for "" all.
+	List(ctx context.Context, after string) ([]string, error)
 	Open(ctx context.Context, name string) (io.ReadCloser, error)
+	// Put does not wait for the end of an outage, unlike the other methods.
 	Put(ctx context.Context, name string, content []byte) error
 	// File is for content that does not fit into memory.
 	File(name string) Destination
 	Remove(ctx context.Context, name string) error
+	// Metered reports whether each request may be billed, and a deleted file may be kept.
+	Metered() bool
 }
 
 // IsDir reports whether a path or URL names a Dir.
@@ -61,10 +65,12 @@ type localDir string
 func (d localDir) Path(name string) string      { return filepath.Join(string(d), name) }
 func (d localDir) File(name string) Destination { return Destination{fileBackend{path: d.Path(name)}} }
 
-func (d localDir) List(context.Context) (names []string, _ error) {
+func (localDir) Metered() bool { return false }
+
+func (d localDir) List(_ context.Context, after string) (names []string, _ error) {
 	entries, err := os.ReadDir(string(d))
 	for _, e := range entries {
-		if e.Type().IsRegular() || e.Type() == os.ModeSymlink { // opening a pipe would block
+		if e.Name() > after && (e.Type().IsRegular() || e.Type() == os.ModeSymlink) { // opening a pipe would block
 			names = append(names, e.Name())
 		}
 	}
@@ -111,12 +117,25 @@ func (d s3Dir) File(name string) Destination {
 	return Destination{s3Backend{store: d.store, bucket: d.bucket, key: d.prefix + name}}
 }
 
-func (d s3Dir) List(ctx context.Context) (names []string, _ error) {
-	for found := range d.store.Client.ListObjects(ctx, d.bucket, minio.ListObjectsOptions{Prefix: d.prefix}) {
-		if found.Err != nil {
-			return nil, d.wrap("list", "", found.Err)
+func (s3Dir) Metered() bool { return true }
+
+func (d s3Dir) List(ctx context.Context, after string) (names []string, _ error) {
+	opts := minio.ListObjectsOptions{Prefix: d.prefix}
+	if after != "" {
+		opts.StartAfter = d.prefix + after
+	}
+	err := d.store.retry(ctx, func() error {
+		names = nil
+		for found := range d.store.Client.ListObjects(ctx, d.bucket, opts) {
+			if found.Err != nil {
+				return found.Err
+			}
+			names = append(names, strings.TrimPrefix(found.Key, d.prefix))
 		}
-		names = append(names, strings.TrimPrefix(found.Key, d.prefix))
+		return nil
+	})
+	if err != nil {
+		return nil, d.wrap("list", "", err)
 	}
 	return names, ctx.Err()
 }
@@ -132,7 +151,8 @@ func (d s3Dir) Put(ctx context.Context, name string, content []byte) error {
 }
 
 func (d s3Dir) Remove(ctx context.Context, name string) error {
-	return d.wrap("delete", name, d.store.RemoveObject(ctx, d.bucket, d.prefix+name, minio.RemoveObjectOptions{}))
+	remove := func() error { return d.store.RemoveObject(ctx, d.bucket, d.prefix+name, minio.RemoveObjectOptions{}) }
+	return d.wrap("delete", name, d.store.retry(ctx, remove))
 }
 
 func (d s3Dir) wrap(verb, name string, err error) error {

@@ -30,11 +30,16 @@ func (d *download) request() error {
 		opts.Set("Range", fmt.Sprintf("bytes=%d-", d.offset))
 		opts.Set("If-Match", `"`+d.etag+`"`)
 	}
-	body, info, _, err := d.store.GetObject(d.ctx, d.bucket, d.key, opts)
+	err := d.store.retry(d.ctx, func() error {
+		body, info, _, err := d.store.GetObject(d.ctx, d.bucket, d.key, opts)
+		if err == nil {
+			d.body, d.etag = body, info.ETag
+		}
+		return err
+	})
 	if err != nil {
 		return d.wrap(err)
 	}
-	d.body, d.etag = body, info.ETag
 	return nil
 }
 

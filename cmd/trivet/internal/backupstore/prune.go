@@ -28,7 +28,7 @@ func pruneDir(ctx context.Context, d Dir, saved string, keep int, notes io.Write
 	if keep == 0 {
 		return nil
 	}
-	names, err := d.List(ctx)
+	names, err := d.List(ctx, "")
 	if err != nil {
 		return fmt.Errorf("look for older backups: %w", err)
 	}

@@ -32,7 +32,7 @@ func TestUnreadableBackupExpiresBehindOneWithData(t *testing.T) {
 			t.Fatal(err)
 		}
 		err = pruneDir(ctx, d, saved, 1, t.Output())
-		if names, _ := d.List(ctx); len(names) != want || (err == nil) != (want == 1) {
+		if names, _ := d.List(ctx, ""); len(names) != want || (err == nil) != (want == 1) {
 			t.Errorf("behind %d bytes: %q, %v", lasting, names, err)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path"
 	"strings"
+	"sync/atomic"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
@@ -34,6 +35,7 @@ func parseS3(s string) (bucket, key string, ok bool, err error) {
 type s3Store struct {
 	minio.Core
 	sources *credentialSources
+	reached atomic.Bool // a request has succeeded
 }
 
 // newS3Client configures a client from the AWS_* variables. It talks to AWS, or to the compatible
@@ -61,7 +63,7 @@ func newS3Store(role *credentials.IAM, transport http.RoundTripper) (*s3Store, e
 	if err != nil {
 		return nil, err
 	}
-	return &s3Store{minio.Core{Client: client}, sources}, nil
+	return &s3Store{Core: minio.Core{Client: client}, sources: sources}, nil
 }
 
 func (s *s3Store) open(ctx context.Context, bucket, key string) (io.ReadCloser, error) {
@@ -94,7 +96,11 @@ func (o s3Backend) name() string { return "s3://" + o.bucket + "/" + o.key }
 
 // create starts an upload. The object does not exist until the upload is complete.
 func (o s3Backend) create(ctx context.Context, estimate func() int64) (pendingBackup, error) {
-	id, err := o.store.NewMultipartUpload(ctx, o.bucket, o.key, minio.PutObjectOptions{ContentType: "application/octet-stream"})
+	var id string
+	err := o.store.retry(ctx, func() (err error) {
+		id, err = o.store.NewMultipartUpload(ctx, o.bucket, o.key, minio.PutObjectOptions{ContentType: "application/octet-stream"})
+		return err
+	})
 	if err != nil {
 		return nil, fmt.Errorf("write %s: %w", o.name(), o.store.sources.explain(err))
 	}

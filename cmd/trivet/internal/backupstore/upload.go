@@ -51,7 +51,7 @@ func (u *upload) Write(b []byte) (written int, err error) {
 	return written, nil
 }
 
-// sendPart sends the buffer. The client retries after network errors, throttling and server errors.
+// sendPart sends the buffer.
 func (u *upload) sendPart() error {
 	number, sum := len(u.parts)+1, md5.Sum(u.buffer)
 	if number > s3MaxParts {
@@ -59,7 +59,11 @@ func (u *upload) sendPart() error {
 	}
 	// Every S3-compatible server accepts an MD5 and an unchunked body.
 	opts := minio.PutObjectPartOptions{Md5Base64: base64.StdEncoding.EncodeToString(sum[:]), DisableContentSha256: true}
-	part, err := u.store.PutObjectPart(u.ctx, u.bucket, u.key, u.id, number, bytes.NewReader(u.buffer), int64(len(u.buffer)), opts)
+	var part minio.ObjectPart
+	err := u.store.retry(u.ctx, func() (err error) {
+		part, err = u.store.PutObjectPart(u.ctx, u.bucket, u.key, u.id, number, bytes.NewReader(u.buffer), int64(len(u.buffer)), opts)
+		return err
+	})
 	if err != nil {
 		return fmt.Errorf("write part %d of %s: %w", number, u.name(), u.store.sources.explain(err))
 	}
@@ -72,7 +76,11 @@ func (u *upload) commit() error {
 	if err := u.sendPart(); err != nil {
 		return errors.Join(err, u.abort())
 	}
-	if _, err := u.store.CompleteMultipartUpload(u.ctx, u.bucket, u.key, u.id, u.parts, minio.PutObjectOptions{}); err != nil {
+	err := u.store.retry(u.ctx, func() error {
+		_, err := u.store.CompleteMultipartUpload(u.ctx, u.bucket, u.key, u.id, u.parts, minio.PutObjectOptions{})
+		return err
+	})
+	if err != nil {
 		return errors.Join(fmt.Errorf("complete %s: %w", u.name(), u.store.sources.explain(err)), u.abort())
 	}
 	return nil
@@ -86,6 +94,9 @@ func (u *upload) abort() error {
 	if err == nil || minio.ToErrorResponse(err).Code == minio.NoSuchUpload {
 		return nil
 	}
-	return fmt.Errorf("the parts of the incomplete upload stay in the bucket; allow s3:AbortMultipartUpload, "+
-		"or add a lifecycle rule that removes incomplete uploads: %w", err)
+	advice := "add a lifecycle rule that removes incomplete uploads"
+	if isRefusal(err) {
+		advice = "allow s3:AbortMultipartUpload, or " + advice
+	}
+	return fmt.Errorf("the parts of the incomplete upload stay in the bucket; %s: %w", advice, err)
 }

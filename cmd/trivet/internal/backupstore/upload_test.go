@@ -2,6 +2,7 @@ package backupstore
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/md5"
 	"encoding/base64"
@@ -13,6 +14,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
@@ -22,6 +24,9 @@ import (
 // everybody. As a transport, it receives every request on loopback, whatever the host.
 type mockCloud struct {
 	server *httptest.Server
+	direct bool       // requests use no socket, so that time can be virtual
+	outage func() int // like refuse, for any direct request; may be nil
+	role   http.HandlerFunc
 
 	mu       sync.Mutex
 	refuse   func(*http.Request) int // a status to answer with, or 0
@@ -60,9 +65,33 @@ func newMockCloud(t *testing.T, endpoint string, env ...string) (*mockCloud, s3B
 var keys = []string{"AWS_ACCESS_KEY_ID=key", "AWS_SECRET_ACCESS_KEY=secret"}
 
 func (m *mockCloud) RoundTrip(r *http.Request) (*http.Response, error) {
+	if m.direct {
+		return m.answerDirectly(r)
+	}
 	r = r.Clone(r.Context())
 	r.URL.Scheme, r.URL.Host = "http", m.server.Listener.Addr().String()
 	return m.server.Client().Transport.RoundTrip(r)
+}
+
+// unreachable is the status of an outage that refuses connections.
+const unreachable = -1
+
+func (m *mockCloud) answerDirectly(r *http.Request) (*http.Response, error) {
+	w, status := httptest.NewRecorder(), 0
+	if m.outage != nil {
+		status = m.outage()
+	}
+	switch status {
+	case unreachable:
+		return nil, syscall.ECONNREFUSED
+	case 0:
+		r = r.Clone(r.Context())
+		r.Body = cmp.Or[io.ReadCloser](r.Body, http.NoBody)
+		m.ServeHTTP(w, r)
+	default:
+		w.WriteHeader(status)
+	}
+	return w.Result(), nil
 }
 
 func (m *mockCloud) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -75,6 +104,8 @@ func (m *mockCloud) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
 	sum := md5.Sum(body)
 	switch status := m.refuse(r); {
+	case !strings.HasPrefix(r.URL.Path, "/bucket") && m.role != nil:
+		m.role(w, r)
 	case !strings.HasPrefix(r.URL.Path, "/bucket"):
 		w.WriteHeader(http.StatusForbidden)
 		io.WriteString(w, `<ErrorResponse xmlns="https://sts.amazonaws.com/doc/2011-06-15/"><Error><Code>AccessDenied</Code><Message>the role does not trust you</Message></Error></ErrorResponse>`)
