@@ -26,12 +26,14 @@ import (
 type archiveFlags struct {
 	follow, verify, forget     bool
 	retain, baseEvery, workDir string
+	readyHTTP                  string
 }
 
 func (f *archiveFlags) add(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&f.follow, "follow", false, "keep a continuous archive in the directory --output (default false)")
 	cmd.Flags().StringVar(&f.retain, "retain", "7d", "`duration` for which the archive can restore each second")
 	cmd.Flags().StringVar(&f.baseEvery, "base-every", "24h", "longest `duration` between two full copies in the archive")
+	cmd.Flags().StringVar(&f.readyHTTP, "ready-http", "", "with --follow, a listen `address` whose /readyz succeeds once this process has stored changes, so that an older archiver can stop (default: none)")
 	cmd.Flags().BoolVar(&f.forget, "forget-archive", false, "tell the cluster that it has no archive any more, which ends the alert; deletes nothing (default false)")
 	cmd.Flags().BoolVar(&f.verify, "verify", false, "check, without a cluster, that the backup or directory given as an argument restores (default false)")
 	addWorkDirFlag(cmd, &f.workDir)
@@ -49,6 +51,8 @@ func (f *archiveFlags) run(cmd *cobra.Command, c *admin.Client, output string) (
 		return true, usage.Errorf("use only one of --follow, --verify and --forget-archive")
 	case !f.follow && (given("retain") || given("base-every")):
 		return true, usage.Errorf("--retain and --base-every require --follow; for single backups, use --keep")
+	case !f.follow && given("ready-http"):
+		return true, usage.Errorf("--ready-http requires --follow")
 	case (f.follow || f.verify) && (given("keep") || given("format")):
 		return true, usage.Errorf("--keep and --format are for taking a single backup; an archive has --retain")
 	case f.follow:
@@ -81,6 +85,14 @@ func (f *archiveFlags) keepArchive(cmd *cobra.Command, c *admin.Client, output s
 	}
 	if c.Password != "" && reread() == c.Password {
 		c.Reread = reread
+	}
+	if f.readyHTTP != "" {
+		probe, err := serveReadiness(f.readyHTTP)
+		if err != nil {
+			return err
+		}
+		defer probe.server.Close()
+		o.Stored = func() { probe.ready.Store(true) }
 	}
 	saveMemory()
 	return archive.Follow(cmd.Context(), o)
@@ -119,7 +131,7 @@ func (f *archiveFlags) check(cmd *cobra.Command, path string) error {
 		return errors.Join(err, failure)
 	}
 	if all := a.Periods(); len(all) > 0 {
-		warnIfStale(cmd, began.Sub(all[len(all)-1].To), usualAge)
+		warnIfStale(cmd, began.Sub(all[len(all)-1].To), usualAge+a.Pause())
 	}
 	fmt.Fprintln(cmd.OutOrStdout(), "The archive restores these periods:")
 	return errors.Join(err, printPeriods(cmd.OutOrStdout(), a))
@@ -198,7 +210,7 @@ func listArchive(cmd *cobra.Command, a *archive.Archive) error {
 	fmt.Fprintln(out, `Recoverable periods, if the files are intact ("trivet backup --verify" checks that):`)
 	failure := printPeriods(out, a)
 	if all := a.Periods(); len(all) > 0 {
-		warnIfStale(cmd, time.Since(all[len(all)-1].To), usualAge)
+		warnIfStale(cmd, time.Since(all[len(all)-1].To), usualAge+a.Pause())
 	}
 	events, err := a.Events(cmd.Context())
 	t := display.Table{Header: []string{"TIME", "AT", "EVENT"}}

@@ -164,7 +164,7 @@ func (r *restoring) fromArchive(a *archive.Archive) error {
 		fmt.Fprintln(notes, "Reading the data of", display.Escape(moment.String()))
 		data, err := a.Rebuild(ctx, moment, r.workDir, func(err error) { fmt.Fprintf(notes, "Trying an older base, because %v\n", err) })
 		if err == nil && moment == (archive.Moment{}) {
-			r.noteLatest(data.Time(), usualAge)
+			r.noteLatest(data.Time(), usualAge+a.Pause())
 		}
 		return data, err
 	}

@@ -7,6 +7,9 @@
 {{- $args := list "backup" "--follow" "--output" ($a.destination | default "/archive/") "--retain" ($a.retain | default "7d") }}
 {{- $claim := ternary "" ($disk.existingClaim | default $name) $s3 }}
 {{- $env := list (dict "name" "TRIVET_WORK_DIR" "value" "/work") }}
+{{- if $s3 }}
+{{- $env = append $env (dict "name" "TRIVET_READY_HTTP" "value" ":8379") }}
+{{- end }}
 {{- $pod := include "trivet.jobPod" (dict "root" . "args" $args "s3" $s3 "claim" $claim "path" "/archive" "env" $env) | fromYaml }}
 {{- $container := first $pod.spec.containers }}
 {{- $_ := set $pod.metadata.labels "trivet.dev/archive" $name }}
@@ -14,13 +17,16 @@
 {{- $_ = set $pod.spec "volumes" (append ($pod.spec.volumes | default list) (dict "name" "work" "emptyDir" dict)) }}
 {{- $_ = set $container "volumeMounts" (append ($container.volumeMounts | default list) (dict "name" "work" "mountPath" "/work")) }}
 {{- $_ = set $container "resources" ($a.resources | default dict) }}
+{{- if $s3 }}
+{{- $_ = set $container "readinessProbe" (dict "httpGet" (dict "path" "/readyz" "port" 8379) "periodSeconds" 5) }}
+{{- end }}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
   {{- include "trivet.metadata" (dict "root" . "suffix" "-archive" "component" "job") | nindent 2 }}
 spec:
   replicas: 1
-  # Two archivers may overlap, which avoids a gap. But a volume may not attach to two machines.
+  # The old archiver runs until the new one has stored changes, which avoids a gap. But a volume may not attach to two machines.
   strategy: {type: {{ ternary "RollingUpdate" "Recreate" $s3 }}}
   selector:
     matchLabels: {trivet.dev/archive: {{ $name }}}

@@ -21,6 +21,7 @@ type Archive struct {
 	bases []file // by time
 	runs  []run  // by time
 	waste []string
+	ahead readAhead
 }
 
 // A run is the parts of an unbroken piece of a stream. Each ends after the one before.
@@ -33,12 +34,15 @@ func (r run) has(stream string, offset int64) bool {
 }
 
 // Open lists a directory, which may have other files too.
-func Open(ctx context.Context, dir backupstore.Dir) (*Archive, error) {
-	names, err := dir.List(ctx, "")
+func Open(ctx context.Context, dir backupstore.Dir) (*Archive, error) { return openAfter(ctx, dir, "") }
+
+// openAfter is Open for the files whose names sort after one.
+func openAfter(ctx context.Context, dir backupstore.Dir, after string) (*Archive, error) {
+	names, err := dir.List(ctx, after)
 	if err != nil {
 		return nil, err
 	}
-	a := &Archive{dir: dir}
+	a := &Archive{dir: dir, ahead: readAhead{}}
 	var parts []file
 	corrected := correctionsIn(names)
 	for _, name := range names {
@@ -71,6 +75,14 @@ func Open(ctx context.Context, dir backupstore.Dir) (*Archive, error) {
 
 // Empty reports whether the directory has no file of an archive.
 func (a *Archive) Empty() bool { return len(a.bases)+len(a.runs) == 0 }
+
+// Pause returns for how long a working archiver may store nothing, because nothing has changed.
+func (a *Archive) Pause() time.Duration {
+	if a.dir.Metered() {
+		return heartbeat
+	}
+	return 0
+}
 
 // after returns the parts that continue a stream from an offset.
 func (a *Archive) after(stream string, offset int64) run {
@@ -153,6 +165,15 @@ func (a *Archive) readPart(ctx context.Context, f file) (blocks []byte, events [
 		return err
 	})
 	return blocks, events, err
+}
+
+// nextExpiry returns the time of the first base after a second. Once that is no longer retained, more files expire.
+func (a *Archive) nextExpiry(since int64) (second int64, ok bool) {
+	i := slices.IndexFunc(a.bases, func(b file) bool { return b.time > since })
+	if i < 0 {
+		return 0, false
+	}
+	return a.bases[i].time, true
 }
 
 // expired returns the files of a cluster that no moment since a time needs. A base that is spared stays, with the changes

@@ -21,6 +21,7 @@ type Options struct {
 	Retain    time.Duration
 	BaseEvery time.Duration
 	Log       *slog.Logger
+	Stored    func() // is called whenever changes were stored; may be nil
 }
 
 // maxBuffered is how many bytes of changes may wait for the store.
@@ -31,20 +32,31 @@ type archiver struct {
 	Options
 	chunks   chan chunk
 	buffered *semaphore.Weighted
+	budget   uploadBudget
 
 	mu     sync.Mutex
 	stored progress
 }
 
+// newArchiver returns one that goes on after a part.
+func newArchiver(o Options, newest file) *archiver {
+	stored := progress{start: unknownStart, part: newest, current: newest.time}
+	return &archiver{Options: o, chunks: make(chan chunk, 4096), buffered: semaphore.NewWeighted(maxBuffered), stored: stored}
+}
+
 // A progress says what the archive has of the present stream.
 type progress struct {
-	start      int64  // of the newest run
+	start      int64  // of the newest run; unknownStart until the archive is listed
 	part, base file   // the newest
 	addr       string // of the node that sends the stream
 	gap        int64  // when this process last found one, in Unix seconds
 	fresh      bool   // this process has stored the part
 	stuck      bool   // the store refuses the next one
+	idle       bool   // nothing has changed since the part, and the store is metered
+	current    int64  // the last second whose data the archive has; later than the part while idle
 }
+
+const unknownStart = -1
 
 // based reports whether the newest run has a base, or is about to reach one.
 func (p progress) based() bool { return p.base.stream == p.part.stream && p.base.from >= p.start }
@@ -68,33 +80,33 @@ func (a *archiver) update(change func(*progress)) {
 // for a minute. Otherwise it logs errors and tries again.
 func Follow(ctx context.Context, o Options) error {
 	const probe = ".trivet-probe"
-	found, err := Open(ctx, o.Dir)
+	mark := openBookmark(ctx, o.Client)
+	defer mark.close()
+	var newest file
+	err := o.Dir.Put(ctx, probe, nil)
 	if err == nil {
-		err = cmp.Or(o.Dir.Put(ctx, probe, nil), o.Dir.Remove(ctx, probe))
+		err = o.Dir.Remove(ctx, probe)
+	}
+	if err == nil {
+		newest, err = newestPart(ctx, o.Dir, time.Now())
 	}
 	if err != nil {
 		return fmt.Errorf("cannot keep an archive in %s: %w", o.Dir.Path(""), err)
 	}
-	a := &archiver{Options: o, chunks: make(chan chunk, 4096), buffered: semaphore.NewWeighted(maxBuffered)}
-	if n := len(found.runs); n > 0 {
-		a.stored.start, a.stored.part = found.runs[n-1][0].from, found.runs[n-1].last()
-	}
-	if n := len(found.bases); n > 0 {
-		a.stored.base = found.bases[n-1]
-	}
-	r := &receiver{archiver: a, at: a.stored.part}
+	a := newArchiver(o, newest)
+	r := &receiver{archiver: a, at: newest}
 	ctx, cancel := context.WithCancel(ctx)
 	var tasks sync.WaitGroup
 	var unsaved error
 	tasks.Go(func() { unsaved = (&writer{archiver: a, encoder: newEncoder()}).run(ctx) })
-	tasks.Go(func() { (&keeper{archiver: a, encoder: newEncoder()}).run(ctx) })
+	tasks.Go(func() { (&keeper{archiver: a, encoder: newEncoder()}).run(ctx, newest) })
 	tasks.Go(func() { a.warnOfStandby(ctx) })
-	err = r.run(ctx)
+	err = r.run(ctx, mark)
 	cancel()
 	close(a.chunks)
 	tasks.Wait()
-	if last := a.progress().part; last.time > 0 {
-		o.Log.Info("stopped; later writes may be missing until the archiver resumes", "after", stamp(last.time))
+	if last := a.progress().current; last > 0 {
+		o.Log.Info("stopped; later writes may be missing until the archiver resumes", "after", stamp(last))
 	}
 	return cmp.Or(err, unsaved)
 }

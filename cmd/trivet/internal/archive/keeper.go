@@ -20,6 +20,8 @@ const (
 	// restFactor is how much longer than a base took the next one waits, so that a failing archive does not keep a node busy.
 	restFactor = 3
 	maxRest    = 10 * time.Minute
+	// meteredTidyEvery is how often a metered store is listed while nothing expires, unless the cluster is idle.
+	meteredTidyEvery = time.Hour
 )
 
 // A keeper takes bases, and deletes what has expired.
@@ -29,43 +31,78 @@ type keeper struct {
 	size int64 // of the last base, before compression
 
 	damaged []file // bases that must not replace older ones
+
+	nextTidy, nextExpiry time.Time
 }
 
-func (k *keeper) run(ctx context.Context) {
-	if err := k.check(ctx, k.progress().base); err != nil && ctx.Err() == nil {
+// run takes the part after which the archiver has resumed.
+func (k *keeper) run(ctx context.Context, resumed file) {
+	found, err := Open(ctx, k.Dir)
+	for ; err != nil; found, err = Open(ctx, k.Dir) {
+		if !sleep(ctx, logEvery) {
+			return
+		}
+		k.Log.Error("cannot list the archive; trying again", "err", err)
+	}
+	k.update(func(p *progress) { p.learn(found, resumed) })
+	if err := k.check(ctx, found, k.progress().base); err != nil && ctx.Err() == nil {
 		k.Log.Error("the archive needs a new base; taking one", "err", err)
 		k.update((*progress).loseBase)
 	}
-	var nextBase, nextTidy time.Time
+	var nextBase time.Time
 	for backoff := time.Second; sleep(ctx, time.Second/4); {
 		p, began := k.progress(), time.Now()
 		if k.due(p) && began.After(nextBase) {
 			if err := k.takeBase(ctx, p.addr); err == nil {
-				backoff = time.Second
+				backoff, k.nextExpiry = time.Second, time.Time{}
 			} else if backoff = min(2*backoff, maxRest); ctx.Err() == nil {
 				k.Log.Error("cannot take a base; trying again", "node", p.addr, "err", err)
 			}
 			nextBase = time.Now().Add(max(backoff, min(restFactor*time.Since(began), maxRest)))
-		} else if p.part.stream != "" && began.After(nextTidy) {
-			if err := k.tidy(ctx, p); err != nil && ctx.Err() == nil {
-				k.Log.Error("cannot delete expired files; trying again later", "err", err)
-			}
-			nextTidy = time.Now().Add(min(k.Retain/4, max(3*time.Second, 100*time.Since(began))))
+		} else if p.part.stream != "" && (began.After(k.nextExpiry) || !p.idle && began.After(k.nextTidy)) {
+			k.tidyAndRest(ctx, p)
 		}
 	}
 }
 
-// check verifies the checksums of what new changes would build on. The files may have been copied since they were written.
-func (k *keeper) check(ctx context.Context, base file) error {
-	found, err := Open(ctx, k.Dir)
-	if err != nil || base == (file{}) {
-		return err
-	}
-	err = found.read(ctx, base, discard)
-	for _, part := range found.after(base.stream, base.from) {
-		if err == nil && k.progress().based() { // after a gap, a new base is more urgent
-			_, _, err = found.blocksAt(ctx, base.stream, part.to-1)
+// learn takes from a listing what the newest part does not say.
+func (p *progress) learn(found *Archive, resumed file) {
+	if p.start == unknownStart {
+		p.start = resumed.to // if its run is gone, no older base reaches it
+		if i := slices.IndexFunc(found.runs, func(r run) bool { return r.has(resumed.stream, resumed.to) }); i >= 0 {
+			p.start = found.runs[i][0].from
 		}
+	}
+	if n := len(found.bases); n > 0 {
+		p.base = found.bases[n-1]
+	}
+}
+
+// tidyAndRest also decides when to tidy next.
+func (k *keeper) tidyAndRest(ctx context.Context, p progress) {
+	began, least := time.Now(), saveEvery
+	if k.Dir.Metered() {
+		least = meteredTidyEvery
+	}
+	err := k.tidy(ctx, p)
+	k.nextTidy = time.Now().Add(min(k.Retain/4, max(least, 100*time.Since(began))))
+	if err != nil && ctx.Err() == nil {
+		k.Log.Error("cannot delete expired files; trying again later", "err", err)
+		k.nextExpiry = k.nextTidy
+	}
+}
+
+// check verifies the checksums of what new changes would build on. The files may have been copied since they were written.
+func (k *keeper) check(ctx context.Context, found *Archive, base file) error {
+	if base == (file{}) {
+		return nil
+	}
+	err := found.read(ctx, base, discard)
+	_, end := found.reach(base)
+	for offset := base.from; err == nil && offset < end && k.progress().based(); { // after a gap, a new base is more urgent
+		var part file
+		part, _, err = found.blocksAt(ctx, base.stream, offset)
+		offset = part.to
 	}
 	return err
 }
@@ -143,13 +180,16 @@ func (k *keeper) store(ctx context.Context, in io.Reader, base file) error {
 		s, _, _ := k.Client.Status(ctx) // the user may only be allowed to take backups
 		return s.Node.DataBytes
 	}
+	var stored int64
 	err := k.Dir.File(base.name()).Save(ctx, estimate, func(to io.Writer) error {
+		to = io.MultiWriter(to, counter(func(bytes int) { stored += int64(bytes) }))
 		return k.write(to, header{Name: base.name()}, func(to io.Writer) (err error) {
 			k.size, err = copyBackup(to, in)
 			return err
 		})
 	})
 	if err == nil {
+		k.budget.stored(stored)
 		k.update(func(p *progress) { p.base = base })
 		k.Log.Info("stored a base", "time", stamp(base.time), "keys", base.keys, "bytes", k.size)
 	}
@@ -178,13 +218,18 @@ func (k *keeper) tidy(ctx context.Context, p progress) error {
 	if err != nil {
 		return err
 	}
+	since := time.Now().Add(-k.Retain).Unix()
+	k.nextExpiry = time.Now().Add(k.Retain)
+	if second, ok := found.nextExpiry(since); ok {
+		k.nextExpiry = time.Unix(second, 0).Add(k.Retain)
+	}
 	if _, end := found.reach(p.base); p.based() && (end < p.part.from || !slices.Contains(found.bases, p.base)) {
 		k.Log.Error("files of the archive are missing, so it needs a new base")
 		k.update((*progress).loseBase)
 		return nil
 	}
 	found.bases = slices.DeleteFunc(found.bases, func(b file) bool { return slices.Contains(k.damaged, b) })
-	expired := found.expired(p.part.cluster, time.Now().Add(-k.Retain).Unix())
+	expired := found.expired(p.part.cluster, since)
 	if i := slices.IndexFunc(found.bases, func(b file) bool { return slices.Contains(expired, b.name()) }); i >= 0 {
 		if err := k.checkSpared(ctx, found, p.base); err != nil {
 			return err

@@ -109,15 +109,15 @@ func ParseDuration(text string) (time.Duration, error) {
 	return d, nil
 }
 
-// Await gives a running archiver a few seconds to store a moment, or for the newest one the present. It updates the listing.
+// Await gives a running archiver the time to store a moment, or for the newest one the present. It updates the listing.
 func (a *Archive) Await(ctx context.Context, m Moment, now time.Time) error {
-	const patience = 3 * saveEvery
+	patience, poll := 3*saveEvery+a.Pause(), max(time.Second/2, a.Pause()/20)
 	want := cmp.Or(m.second, now.Unix())
 	for m.event == nil && len(a.runs) > 0 && want <= now.Unix() && time.Since(now) < patience {
 		if stored := a.runs[len(a.runs)-1].last().time; stored > want || now.Sub(time.Unix(stored, 0)) > patience {
 			break
 		}
-		sleep(ctx, time.Second/2)
+		sleep(ctx, poll)
 		newer, err := Open(ctx, a.dir)
 		if err = cmp.Or(ctx.Err(), err); err != nil {
 			return err

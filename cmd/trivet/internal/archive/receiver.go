@@ -29,8 +29,9 @@ const (
 // A chunk is some whole blocks, and their place in the stream.
 type chunk struct {
 	file
-	blocks []byte
-	events []Event
+	blocks  []byte
+	events  []Event
+	changes bool // not all blocks only mark the time
 }
 
 func (c *chunk) weight() int64 { return min(int64(len(c.blocks)), maxBuffered) }
@@ -47,7 +48,12 @@ type receiver struct {
 
 var errNotResumed = errors.New("this node lacks the changes since the last stored one")
 
-func (r *receiver) run(ctx context.Context) error {
+func (r *receiver) run(ctx context.Context, mark *bookmark) error {
+	if feed, ok := mark.after(r.at); ok {
+		r.started = true
+		_ = r.receive(ctx, mark.addr, feed) // an error that lasts is reported below
+	}
+	mark.close()
 	var logged time.Time
 	for try := 0; ; try++ {
 		addr := r.Client.Addresses[try%len(r.Client.Addresses)]
@@ -98,6 +104,13 @@ func (r *receiver) follow(ctx context.Context, addr string) error {
 		r.at = file{cluster: shortName(feed.Cluster), stream: feed.ID, to: feed.Offset}
 	}
 	r.misses = 0
+	return r.receive(ctx, addr, feed)
+}
+
+// receive reads a stream that goes on where the receiver is, and returns why it has ended.
+func (r *receiver) receive(ctx context.Context, addr string, feed backup.Feed) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	r.update(func(p *progress) { p.addr = addr })
 	r.Log.Info("following the cluster", "node", addr, "offset", feed.Offset)
 	go r.report(ctx, addr, feed)
@@ -130,7 +143,7 @@ func (r *receiver) report(ctx context.Context, addr string, feed backup.Feed) {
 		}
 		tell("trivet-archive-gap", p.gap)
 		if p.part.stream == feed.ID && p.based() && p.part.time >= p.base.time {
-			tell("trivet-archived", p.part.time)
+			tell("trivet-archived", p.current)
 		}
 	}
 }
@@ -177,6 +190,7 @@ func (r *receiver) pass(ctx context.Context, blocks []byte) error {
 				c.events = append(c.events, e)
 			}
 		}
+		c.changes = c.changes || block.Changes
 		c.to, blocks = c.to+int64(block.Size), blocks[block.Size:]
 	}
 	if c.time > 0 { // a run begins with its first time

@@ -137,11 +137,16 @@ func (a *Archive) replay(ctx context.Context, r *replayer, m Moment) error {
 	return nil
 }
 
-// blocksAt returns the rest of the part that has an offset. The archiver may have replaced it with a longer one.
+// blocksAt returns the rest of the part that has an offset. The archiver may have replaced it with a longer one, and
+// then blocksAt updates the listing of parts.
 func (a *Archive) blocksAt(ctx context.Context, stream string, offset int64) (file, []byte, error) {
 	for {
-		part := a.after(stream, offset)[0]
-		blocks, _, err := a.readPart(ctx, part)
+		parts := a.after(stream, offset)
+		if len(parts) == 0 {
+			return file{}, nil, fmt.Errorf("the changes after offset %d were deleted from %s", offset, a.dir.Path(""))
+		}
+		part := parts[0]
+		blocks, err := a.readFirst(ctx, parts)
 		if err == nil {
 			return part, blocks[offset-part.from:], nil
 		}
@@ -149,7 +154,8 @@ func (a *Archive) blocksAt(ctx context.Context, stream string, offset int64) (fi
 		if listErr != nil || len(now.after(stream, offset)) == 0 || now.after(stream, offset)[0] == part {
 			return part, nil, err
 		}
-		a = now
+		a.runs = now.runs
+		clear(a.ahead)
 	}
 }
 

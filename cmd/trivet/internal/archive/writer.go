@@ -11,10 +11,13 @@ import (
 
 const (
 	saveEvery = 3 * time.Second
+	// heartbeat is how often a metered store gets the marks of time while nothing changes.
+	heartbeat = time.Minute
 	// A part is stored at once when it has fullPart bytes, and goes on growing while it has fewer than smallPart.
 	smallPart = 1 << 20
 	fullPart  = 4 << 20
 	maxPart   = fullPart + fsm.MaxBlock + 2*readSize
+	maxPieces = 100 // of a part that has changes
 	saveTime  = time.Minute
 )
 
@@ -24,7 +27,10 @@ type writer struct {
 	encoder
 	part   chunk
 	counts map[bool]int // of its events, by kind
-	saved  file         // its last version in the archive
+	saved  pieces
+
+	changed int64     // the second of the last change, or a later one
+	savedAt time.Time // when it last stored a file
 }
 
 // run returns an error if it could not store the last changes.
@@ -32,7 +38,7 @@ func (w *writer) run(ctx context.Context) (err error) {
 	for tick := time.Tick(saveEvery); err == nil; {
 		select {
 		case <-tick:
-			err = w.save(ctx, false)
+			err = w.tick(ctx)
 		case c, ok := <-w.chunks:
 			if !ok {
 				return w.save(ctx, true)
@@ -43,12 +49,30 @@ func (w *writer) run(ctx context.Context) (err error) {
 	return err
 }
 
+// tick stores what has arrived, unless that can wait for the next heartbeat.
+func (w *writer) tick(ctx context.Context) error {
+	if !w.idle() || time.Since(w.savedAt) >= heartbeat {
+		return w.save(ctx, false)
+	}
+	w.update(func(p *progress) { p.idle, p.current = true, max(p.current, w.part.time) })
+	return nil
+}
+
+// idle reports whether a metered store can restore a second after the last change, and after the last base.
+func (w *writer) idle() bool {
+	p := w.progress()
+	return w.Dir.Metered() && p.fresh && w.changed < p.part.time && p.base.time <= p.part.time
+}
+
 func (w *writer) take(ctx context.Context, c chunk) error {
 	defer w.buffered.Release(c.weight())
 	if c.gap || len(c.blocks) > fullPart {
 		if err := w.save(ctx, true); err != nil {
 			return err
 		}
+	}
+	if c.changes || c.gap {
+		w.changed = c.time
 	}
 	p := &w.part
 	if p.blocks == nil {
@@ -69,8 +93,10 @@ func (w *writer) take(ctx context.Context, c chunk) error {
 
 // save tries until it succeeds or ctx ends. With last, or if the part is large enough, the next chunk begins another.
 func (w *writer) save(ctx context.Context, last bool) error {
-	for pause := time.Second; w.part.file != w.saved; pause = min(2*pause, 10*time.Second) {
-		if err := w.put(ctx); err != nil {
+	idle := w.idle()
+	complete := len(w.part.blocks) >= smallPart || len(w.part.events) > 0 || !idle && len(w.saved.files) >= maxPieces
+	for pause := time.Second; len(w.saved.rest(w.part).blocks) > 0; pause = min(2*pause, 10*time.Second) {
+		if err := w.put(ctx, complete && !idle); err != nil {
 			w.Log.Error("cannot store changes; trying again", "err", err)
 			w.update(func(s *progress) { s.stuck = true })
 			if !sleep(ctx, pause) {
@@ -78,35 +104,73 @@ func (w *writer) save(ctx context.Context, last bool) error {
 			}
 		}
 	}
-	if last || len(w.part.blocks) >= smallPart || len(w.part.events) > 0 {
-		w.part, w.saved = chunk{}, file{}
+	if last || complete {
+		w.part, w.saved = chunk{}, pieces{}
 	}
 	return nil
 }
 
-func (w *writer) put(ctx context.Context) error {
-	p := &w.part
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), saveTime*time.Duration(1+len(p.blocks)/fullPart))
+// put stores the whole part in place of its pieces. A metered store gets another piece instead, unless it is time to
+// merge them and the budget allows that.
+func (w *writer) put(ctx context.Context, merge bool) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), saveTime*time.Duration(1+len(w.part.blocks)/fullPart))
 	defer cancel()
-	var content bytes.Buffer
-	err := w.write(&content, header{p.name(), p.events}, func(to io.Writer) error {
-		_, err := to.Write(p.blocks)
-		return err
-	})
-	if err == nil {
-		err = w.Dir.Put(ctx, p.name(), content.Bytes())
+	if !w.Dir.Metered() || merge && len(w.saved.files) > 0 {
+		content, err := w.encode(w.part)
+		if err != nil {
+			return err
+		}
+		if !w.Dir.Metered() || w.budget.allows(int64(len(content)), w.saved.size) {
+			return w.replace(ctx, content)
+		}
 	}
+	piece := w.saved.rest(w.part)
+	content, err := w.encode(piece)
 	if err != nil {
 		return err
 	}
-	if w.saved != (file{}) {
-		_ = w.Dir.Remove(ctx, w.saved.name()) // or else the keeper does
+	return w.store(ctx, piece.file, content)
+}
+
+func (w *writer) encode(c chunk) ([]byte, error) {
+	var content bytes.Buffer
+	err := w.write(&content, header{c.name(), c.events}, func(to io.Writer) error {
+		_, err := to.Write(c.blocks)
+		return err
+	})
+	return content.Bytes(), err
+}
+
+// replace stores the whole part, and deletes its pieces.
+func (w *writer) replace(ctx context.Context, content []byte) error {
+	old := w.saved
+	if err := w.store(ctx, w.part.file, content); err != nil {
+		return err
 	}
-	w.saved = p.file
+	w.saved = pieces{[]file{w.part.file}, int64(len(content))}
+	w.remove(ctx, old)
+	return nil
+}
+
+// store adds a file that ends where the part does.
+func (w *writer) store(ctx context.Context, f file, content []byte) error {
+	idle := w.idle()
+	if err := w.Dir.Put(ctx, f.name(), content); err != nil {
+		return err
+	}
+	w.savedAt = time.Now()
+	w.saved.files = append(w.saved.files, f)
+	w.saved.size += int64(len(content))
+	w.budget.stored(int64(len(content)))
 	w.update(func(s *progress) {
-		if s.part, s.fresh, s.stuck = p.file, true, false; p.gap {
-			s.start = p.from
+		s.part, s.current = f, f.time
+		s.fresh, s.stuck, s.idle = true, false, idle
+		if f.gap {
+			s.start = f.from
 		}
 	})
+	if w.Stored != nil {
+		w.Stored()
+	}
 	return nil
 }
