@@ -48,7 +48,7 @@ func (p importPolicy) check(data fsm.Access, users acl.Import) error {
 	own, level := p.present(), p.replica.Level()
 	wanted := own.Users.Imported(data.Users, users)
 	switch {
-	case users == acl.ImportUnasked && !p.configured() && own.Users.Get(acl.Default).Open() && addsPasswords(own.Users, data.Users):
+	case p.exposes(own.Users, data, users):
 		return errors.New(spec.ErrorID("users-exposed").Text())
 	case fsm.FeatureOwnUsers.On(level), users == acl.ImportAll:
 		return nil
@@ -57,6 +57,11 @@ func (p importPolicy) check(data fsm.Access, users acl.Import) error {
 		return errUsersLevel(level)
 	}
 	return nil
+}
+
+// exposes reports whether data that needed a password would be open to all, although nobody has chosen that.
+func (p importPolicy) exposes(own *acl.Users, data fsm.Access, users acl.Import) bool {
+	return users == acl.ImportUnasked && !p.configured() && own.Get(acl.Default).Open() && addsPasswords(own, data.Users)
 }
 
 func errUsersLevel(level uint64) error {
@@ -70,12 +75,12 @@ func addsPasswords(own, data *acl.Users) bool {
 	})
 }
 
-// leftOut names the users of the data that the cluster will not have as they are there. A default user that nobody
+// usersLeftOut names the users of the data that the cluster will not have as they are there. A default user that nobody
 // has changed is not worth naming.
-func (p importPolicy) leftOut(data fsm.Access, users acl.Import) []string {
+func usersLeftOut(own *acl.Users, data fsm.Access, users acl.Import) []string {
 	theirs := data.Users.UnderConfiguredPassword()
 	changed := theirs.Differing(acl.NewUsers())
-	missing := p.present().Users.Imported(theirs, users).Differing(theirs)
+	missing := own.Imported(theirs, users).Differing(theirs)
 	return slices.DeleteFunc(missing, func(name string) bool { return !slices.Contains(changed, name) })
 }
 

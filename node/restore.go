@@ -46,7 +46,7 @@ func (b *backups) restore(ctx context.Context, f io.ReadSeeker, how string, poli
 		if how == restoreMerge { // it only adds keys
 			return how, nil
 		}
-		done.LeftOut = policy.leftOut(data, users)
+		done.LeftOut = usersLeftOut(policy.present().Users, data, users)
 		return how + policy.suffix(users), policy.check(data, users)
 	})
 	if err != nil {
@@ -127,7 +127,7 @@ func (b *backups) checkRoom(ctx context.Context, f io.Reader, size int64) error 
 			continue
 		}
 		if free < need {
-			return errors.New(spec.ErrorID("restore-disk").Text(need>>20, m.Name, free>>20))
+			return errors.New(spec.ErrorID("restore-disk").Text(need>>20, m.Name, free>>20) + backup.FoundingAdvice)
 		}
 	}
 	return nil

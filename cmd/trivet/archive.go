@@ -138,7 +138,7 @@ func (f *archiveFlags) check(cmd *cobra.Command, path string) error {
 }
 
 func (f *archiveFlags) checkBackup(cmd *cobra.Command, path string) error {
-	data, err := openBackup(cmd, path, f.workDir)
+	data, err := openBackup(cmd, path, backup.In(f.workDir))
 	if err != nil {
 		return err
 	}
@@ -147,7 +147,7 @@ func (f *archiveFlags) checkBackup(cmd *cobra.Command, path string) error {
 	return err
 }
 
-func openBackup(cmd *cobra.Command, path, workDir string) (data backup.Data, _ error) {
+func openBackup(cmd *cobra.Command, path string, open backup.Opener) (data backup.Data, _ error) {
 	file, err := backupstore.Open(cmd.Context(), path, cmd.InOrStdin())
 	if err != nil {
 		return data, err
@@ -156,7 +156,7 @@ func openBackup(cmd *cobra.Command, path, workDir string) (data backup.Data, _ e
 	defer context.AfterFunc(cmd.Context(), func() { file.Close() })()
 	in, err := input.CheckBackup(file)
 	if err == nil {
-		data, err = backup.Open(in, workDir)
+		data, err = open(in)
 	}
 	if err != nil {
 		err = fmt.Errorf("read %s: %w", display.Escape(path), err)

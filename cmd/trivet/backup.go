@@ -95,10 +95,11 @@ const emptyNode = 300 << 20
 
 // warnOfSmallDisk says if the cluster's own volumes could not restore a backup of so many bytes.
 func warnOfSmallDisk(s server.ClusterStatus, bytes int64, to io.Writer) {
+	need := max(backup.FoundingSpace(bytes), bytes+emptyNode)
 	for _, m := range s.Members {
-		if need := backup.RestoreSpace(bytes); m.Disk > 0 && int64(m.Disk) < need+emptyNode {
+		if m.Disk > 0 && int64(m.Disk) < need {
 			fmt.Fprintf(to, "Warning: this backup may not fit into this cluster's volumes again. A restore needs volumes of %d MB, "+
-				"and that of %s has %d MB.\n", (need+emptyNode)>>20, display.Escape(m.Name), m.Disk>>20)
+				"and that of %s has %d MB.\n", need>>20, display.Escape(m.Name), m.Disk>>20)
 			return
 		}
 	}

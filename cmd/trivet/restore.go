@@ -51,7 +51,10 @@ pass --users.
 
 Given the directory of an archive, list what it can restore, or with --at restore
 one moment. With --queue, --db or --match, only add what is missing of that to the
-cluster, and leave everything else as it is.`,
+cluster, and leave everything else as it is.
+
+Each node needs free disk space of over twice the backup's size. To start a new
+cluster with one copy of the data, use "trivet serve --restore".`,
 		Example: "  trivet restore all.backup\n  trivet restore /archive/\n  trivet restore /archive/ --at '10m ago' --queue bull:mail",
 		Args:    cobra.ExactArgs(1),
 	}
@@ -138,7 +141,7 @@ func (r *restoring) run(path string) error {
 		return usage.Errorf("--at and --output are for an archive, which trivet backup --follow keeps; %s is not one", path)
 	}
 	if r.partial() {
-		return r.addPart(func() (backup.Data, error) { return openBackup(r.cmd, path, r.workDir) })
+		return r.addPart(func() (backup.Data, error) { return openBackup(r.cmd, path, backup.In(r.workDir)) })
 	}
 	in, err := backupstore.Open(r.cmd.Context(), path, r.cmd.InOrStdin())
 	if err != nil {
@@ -149,7 +152,7 @@ func (r *restoring) run(path string) error {
 }
 
 func (r *restoring) fromArchive(a *archive.Archive) error {
-	ctx, notes := r.cmd.Context(), r.cmd.ErrOrStderr()
+	notes := r.cmd.ErrOrStderr()
 	if r.at == "" {
 		if err := listArchive(r.cmd, a); err != nil || !r.partial() && !r.given("force", "output") {
 			return err
@@ -160,14 +163,7 @@ func (r *restoring) fromArchive(a *archive.Archive) error {
 	if err != nil {
 		return err
 	}
-	rebuild := func() (backup.Data, error) {
-		fmt.Fprintln(notes, "Reading the data of", display.Escape(moment.String()))
-		data, err := a.Rebuild(ctx, moment, r.workDir, func(err error) { fmt.Fprintf(notes, "Trying an older base, because %v\n", err) })
-		if err == nil && moment == (archive.Moment{}) {
-			r.noteLatest(data.Time(), usualAge+a.Pause())
-		}
-		return data, err
-	}
+	rebuild := func() (backup.Data, error) { return r.rebuild(a, moment, backup.In(r.workDir)) }
 	saveMemory()
 	switch {
 	case r.given("until"):
@@ -196,6 +192,16 @@ func (r *restoring) fromArchive(a *archive.Archive) error {
 	defer saving.Wait()
 	defer in.Close()
 	return r.replaceAll(in)
+}
+
+func (r *restoring) rebuild(a *archive.Archive, moment archive.Moment, open backup.Opener) (backup.Data, error) {
+	notes := r.cmd.ErrOrStderr()
+	fmt.Fprintln(notes, "Reading the data of", display.Escape(moment.String()))
+	data, err := a.Rebuild(r.cmd.Context(), moment, open, func(err error) { fmt.Fprintf(notes, "Trying an older base, because %v\n", err) })
+	if err == nil && moment == (archive.Moment{}) {
+		r.noteLatest(data.Time(), usualAge+a.Pause())
+	}
+	return data, err
 }
 
 // moment reads a flag's value, and waits until the archive has it. "latest" waits only as the end of a period: otherwise

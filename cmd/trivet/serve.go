@@ -28,6 +28,7 @@ const maxStack = 256 << 20
 func serveCommand() *cobra.Command {
 	cfg := &node.Config{AdaptCores: true}
 	var file, logLevel, logFormat string
+	var founding foundingFlags
 	labels, checkOnly := false, false
 	cmd := &cobra.Command{
 		Use:   "serve",
@@ -42,7 +43,8 @@ Every flag can also be set with an environment variable (TRIVET_ON_FOLLOWER for
 variables, and variables override the file.`,
 		Example: `  trivet serve --bootstrap-expect 1               # a single-node cluster
   trivet serve --config /etc/trivet/trivet.yaml   # see "trivet config"
-  trivet serve --config /etc/trivet/trivet.yaml --check-config`,
+  trivet serve --config /etc/trivet/trivet.yaml --check-config
+  trivet serve --config /etc/trivet/trivet.yaml --restore all.backup`,
 		Args:              noArgs,
 		PersistentPreRunE: func(*cobra.Command, []string) error { return nil }, // RunE reports all faults at once
 	}
@@ -56,6 +58,7 @@ variables, and variables override the file.`,
 	log.StringVar(&logFormat, "log-format", "text", "log format: text or json")
 	log.BoolVar(&labels, "kubernetes-labels", false, "while this node is the leader, label each member's pod trivet.dev/role=leader or follower; uses the pod's service account, and pod names must match node names (default false)")
 	addFlags(f, "Monitoring", log)
+	founding.add(cmd)
 	completeChoices(cmd, "log-level", "debug", "info", "warn", "error")
 	completeChoices(cmd, "log-format", "text", "json")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -72,7 +75,7 @@ variables, and variables override the file.`,
 			cfg.Labels, labelErr = kubernetes.InPod(kubernetes.Directory)
 		}
 		cfg.Log = log // for the warnings of Validate
-		if err := errors.Join(errs, intErrors(), err, labelErr, cfg.Validate()); err != nil {
+		if err := errors.Join(errs, intErrors(), err, labelErr, founding.check(cmd), cfg.Validate()); err != nil {
 			return configErrors(err)
 		}
 		if checkOnly {
@@ -80,6 +83,9 @@ variables, and variables override the file.`,
 			return err
 		}
 		debug.SetMaxStack(maxStack)
+		if founding.source != "" {
+			return founding.run(cmd, *cfg)
+		}
 		process.RelaxTimers()
 		return serve(cmd.Context(), *cfg)
 	}

@@ -62,7 +62,7 @@ func fill(flags *pflag.FlagSet, from settings) error {
 			errs = append(errs, fmt.Errorf("%s:%d: %s: put a space after the colon", from.file, line, before))
 		} else if end := strings.IndexAny(name, " \t="); end > 0 { // the rest may be a password with a colon
 			errs = append(errs, fmt.Errorf("%s:%d: %s: put a colon and a space after the name", from.file, line, name[:end]))
-		} else if flags.Lookup(name) == nil || slices.Contains([]string{"help", "config", "check-config"}, name) {
+		} else if flags.Lookup(name) == nil || slices.Contains([]string{"help", "config", "check-config", "restore", "restore-at", "restore-users"}, name) {
 			errs = append(errs, fmt.Errorf("%s:%d: there is no setting %q%s", from.file, line, name, suggestFlag(flags, name, "")))
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"net"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/internal/cold"
 	"github.com/trivetdb/trivet/node/internal/offline"
 	"github.com/trivetdb/trivet/node/internal/psync"
 )
@@ -15,7 +16,7 @@ type Data struct {
 	Header Header
 }
 
-// A WorkError is a failure of the temporary directory of [Data].
+// A WorkError is a failure of the directory or the memory that holds [Data].
 type WorkError = offline.WorkError
 
 // Open reads and checks a whole backup. What does not fit into memory goes to a temporary directory in workDir, or for ""
@@ -25,6 +26,24 @@ func Open(r io.Reader, workDir string) (d Data, err error) {
 		d.State, err = offline.Open(r, workDir)
 	}
 	return d, err
+}
+
+// An Opener reads and checks a whole backup.
+type Opener func(io.Reader) (Data, error)
+
+// In returns an Opener that calls [Open].
+func In(workDir string) Opener {
+	return func(r io.Reader) (Data, error) { return Open(r, workDir) }
+}
+
+// Into returns an Opener that fills a node's empty store, and fails if more than so many bytes stay in memory.
+func Into(segments *cold.Store, maxPinned int) Opener {
+	return func(r io.Reader) (d Data, err error) {
+		if d.Header, err = Read(r); err == nil {
+			d.State, err = offline.OpenIn(r, segments, maxPinned)
+		}
+		return d, err
+	}
 }
 
 // Intact reads a backup to its end, and reports whether its checksums are right.

@@ -56,7 +56,7 @@ var arrows = append(machineArrows, []arrow{
 	{[]string{"node/internal/procs"}, []string{"node/internal/task", "node/internal/tick"}},
 	{[]string{"node/internal/spool"}, []string{"node/internal/vfs"}},
 	{[]string{"node/internal/cold"}, []string{"node/internal/task", "node/internal/vfs", "fsm/value"}},
-	{[]string{"node/internal/offline"}, []string{"node/internal/cold", "node/internal/vfs", "fsm", "fsm/spec", "fsm/value", "resp"}},
+	{[]string{"node/internal/offline"}, []string{"node/internal/cold", "node/internal/vfs", "fsm", "fsm/acl", "fsm/spec", "fsm/value", "resp"}},
 	{[]string{"node/internal/peer"}, []string{"node/internal/backend", "transport"}},
 	{[]string{"node/internal/clock"}, []string{"node/internal/codec", "node/internal/peer", "node/internal/task"}},
 	{[]string{"node/internal/consensus"}, slices.Concat(basics, []string{"node/internal/logging", "fsm", "transport"})},

@@ -51,15 +51,20 @@ func (m *Membership) lostData() bool {
 	return own.Cluster != "" && own.Coordinator == ""
 }
 
+// NewClusterID draws the identity of a cluster.
+func NewClusterID() string {
+	var random [8]byte
+	rand.Read(random[:])
+	return hex.EncodeToString(random[:])
+}
+
 // createCluster creates a cluster of the given nodes, of which this is the first. A second attempt
 // uses the same identity, so promises that were given stay valid.
 func (m *Membership) createCluster(ctx context.Context, nodes []gossip.Meta) error {
 	own, self := m.cfg.Store.Identity(), m.cfg.Self.ID
 	q := PromiseRequest{own.Cluster, self}
 	if own.Cluster == "" || own.Coordinator != self {
-		var random [8]byte
-		rand.Read(random[:])
-		q.Cluster = hex.EncodeToString(random[:])
+		q.Cluster = NewClusterID()
 	}
 	if _, err := m.promise(q); err != nil {
 		return err

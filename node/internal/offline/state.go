@@ -22,15 +22,18 @@ const (
 	memory   = 256 << 20 // of the node whose shares decide what is evicted
 	cache    = 16 << 20
 	maxDirty = 32 << 20 // unsynced pages count toward a container's memory
-	minWaste = 256 << 20
+	// The segments may grow by a share of their size, or by minWaste, before their garbage is deleted.
+	wasteShare = 16
+	minWaste   = 64 << 20
 )
 
 // A State is the data of a backup, to which changes can be applied. It is for one goroutine.
 type State struct {
-	dir       string
+	dir       string // the temporary one; "" if the segments are a node's
+	maxPinned int    // bytes; 0 for any number
 	cold      *cold.Store
 	state     *fsm.State
-	player    *fsm.Player
+	player    *fsm.Player // see play
 	db        int
 	collected int64 // bytes of segments after the last collection
 }
@@ -44,17 +47,49 @@ func Open(r io.Reader, parent string) (_ *State, err error) {
 	if s.cold, err = cold.Open(cold.Options{FS: vfs.OS, Dir: filepath.Join(s.dir, "cold"), CacheBytes: cache}, nil); err != nil {
 		return nil, errors.Join(WorkError{err}, os.RemoveAll(s.dir))
 	}
-	s.state, err = fsm.Eviction{Store: s.cold, Memory: memory, Pin: s.cold.Pin}.Decode(io.TeeReader(r, syncer{s.cold}), nil)
-	if s.recover(&err); err != nil {
-		s.Close()
+	if err := s.decode(r); err != nil {
 		return nil, err
 	}
-	s.player = fsm.NewPlayer(s.state)
+	s.play()
 	return s, nil
 }
 
-// A WorkError is a failure of the temporary directory, and not of the backup.
+// OpenIn is Open with a node's empty store in place of the temporary directory. It and Apply fail if more
+// than so many bytes are pinned.
+func OpenIn(r io.Reader, segments *cold.Store, maxPinned int) (*State, error) {
+	s := &State{cold: segments, maxPinned: maxPinned}
+	if err := s.decode(r); err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+// decode closes the State if it fails.
+func (s *State) decode(r io.Reader) (err error) {
+	s.state, err = fsm.Eviction{Store: s.cold, Memory: memory, Pin: s.cold.Pin}.DecodeWithin(io.TeeReader(r, syncer{s.cold}), s.maxPinned)
+	if errors.Is(err, fsm.ErrTooMuchPinned) {
+		err = WorkError{err}
+	}
+	s.recover(&err)
+	if err != nil {
+		s.Close()
+	}
+	return err
+}
+
+// play returns the player. Making it drops the pops that are in transit, since the stream says what becomes of them.
+func (s *State) play() *fsm.Player {
+	if s.player == nil {
+		s.player = fsm.NewPlayer(s.state)
+	}
+	return s.player
+}
+
+// A WorkError is a failure of the directory or the memory that holds the data, and not of the backup.
 type WorkError struct{ error }
+
+// Unwrap returns the cause.
+func (e WorkError) Unwrap() error { return e.error }
 
 // recover reports a failure of the disk, also one that has caused a panic if it is deferred.
 func (s *State) recover(err *error) {
@@ -70,29 +105,44 @@ func (s *State) recover(err *error) {
 	}
 }
 
-// A syncer limits the dirty pages whenever it is written to.
+// A syncer limits the dirty pages whenever it is written to, and fails if the disk is full.
 type syncer struct{ *cold.Store }
 
 func (s syncer) Write(b []byte) (int, error) {
-	if s.Unsynced() > maxDirty {
-		return len(b), s.SyncWritten()
+	var err error
+	if s.Stalled() {
+		err = s.Store.Write()
+	} else if s.Unsynced() > maxDirty {
+		err = s.SyncWritten()
+	}
+	if err != nil {
+		return len(b), WorkError{err}
 	}
 	return len(b), nil
 }
 
-// Close removes the temporary directory.
-func (s *State) Close() error { return errors.Join(s.cold.Close(), os.RemoveAll(s.dir)) }
+// Close deletes the data from the disk.
+func (s *State) Close() error {
+	if s.dir == "" {
+		s.cold.Retain(s.cold.Seal(), nil)
+		return s.cold.Collect()
+	}
+	return errors.Join(s.cold.Close(), os.RemoveAll(s.dir))
+}
 
 // Apply applies whole blocks of the replication stream. They should have about the size of a log entry.
 func (s *State) Apply(blocks []byte) (err error) {
 	defer s.recover(&err)
 	for len(blocks) > 0 {
-		n, err := s.player.Play(blocks)
+		n, err := s.play().Play(blocks)
 		if err != nil {
 			return err
 		}
 		if err := cmp.Or(s.evict(), s.collect()); err != nil {
 			return WorkError{err}
+		}
+		if s.maxPinned > 0 && s.state.Footprint().Pinned > int64(s.maxPinned) {
+			return WorkError{fsm.ErrTooMuchPinned}
 		}
 		blocks = blocks[n:]
 	}
@@ -103,7 +153,11 @@ func (s *State) evict() error {
 	if s.state.Pressure() == fsm.Relaxed {
 		return nil
 	}
-	for pass, done := s.state.NewPass(false, nil), false; !done; {
+	return s.finish(s.state.NewPass(false, nil))
+}
+
+func (s *State) finish(pass *fsm.Pass) error {
+	for done := false; !done; {
 		done = s.state.Evict(pass, 1<<20)
 		if err := s.cold.Write(); err != nil {
 			return err
@@ -113,31 +167,57 @@ func (s *State) evict() error {
 	return err
 }
 
-// collect deletes the segments of jobs that are done.
+// collect frees the space of jobs that are done. It compacts as a node with a full disk does.
 func (s *State) collect() error {
-	if s.cold.DiskBytes() < s.collected+max(s.collected/4, minWaste) {
+	if s.cold.DiskBytes() < s.collected+max(s.collected/wasteShare, minWaste) {
 		return nil
 	}
+	for {
+		usage, err := s.sweep()
+		if err != nil {
+			return err
+		}
+		sparse, _ := s.cold.Sparse(usage, max(s.collected/(2*wasteShare), minWaste), s.collected)
+		if len(sparse) == 0 {
+			return nil
+		}
+		before := s.collected
+		if err := s.finish(s.state.NewPass(false, func(segment *value.Segment) bool { return sparse[segment] })); err != nil {
+			return err
+		}
+		if _, err := s.sweep(); err != nil || s.collected >= before {
+			return err
+		}
+	}
+}
+
+// sweep deletes the segments that the state does not use, and returns what it uses of the others.
+func (s *State) sweep() (cold.Usage, error) {
 	view, mark, usage := s.state.Freeze(), s.cold.Seal(), cold.Usage{}
 	view.SumStubs(usage.Add)
 	view.Release()
 	if err := s.cold.Sync(); err != nil {
-		return err
+		return nil, err
 	}
 	s.cold.Retain(mark, usage.Segments())
 	err := s.cold.Collect()
 	s.collected = s.cold.DiskBytes()
-	return err
+	return usage, err
 }
 
 // Advance moves the time to that of the last change, or to a later one. Reads hide what has expired by then.
-func (s *State) Advance(to time.Time) { s.player.Advance(to.UnixMilli()) }
+func (s *State) Advance(to time.Time) { s.play().Advance(to.UnixMilli()) }
 
 // Time returns the moment that the data are of.
 func (s *State) Time() time.Time { return time.UnixMilli(s.state.Now()).UTC() }
 
 // Freeze returns a view for a backup. The caller releases it.
-func (s *State) Freeze() *fsm.Frozen { return s.player.Freeze() }
+func (s *State) Freeze() *fsm.Frozen {
+	if s.player == nil {
+		return s.state.Freeze()
+	}
+	return s.player.Freeze()
+}
 
 // Run answers SELECT and the commands that only read the data. Their names must be in capitals.
 func (s *State) Run(ctx context.Context, words ...string) (v resp.Value, err error) {

@@ -47,7 +47,7 @@ func (d *Dir) SetRecovered(token string) error {
 }
 
 // Recluster durably gives the directory to another cluster, so that nodes of the old one
-// cannot connect. It is for a recovery only.
+// cannot connect. It is for a recovery, and for Found.
 func (d *Dir) Recluster(cluster string) error {
 	d.changing.Lock()
 	defer d.changing.Unlock()

@@ -32,7 +32,7 @@ func TestStored(t *testing.T) {
 			dialects = append(dialects, "simpledb")
 		}
 		for _, dialect := range dialects {
-			for _, form := range []string{"wal", "bolt", "snapshot", "backup"} {
+			for _, form := range []string{"wal", "bolt", "snapshot", "backup", "founded"} {
 				t.Run(form+"-"+dialect, func(t *testing.T) {
 					t.Parallel()
 					reopen(t, old, this, form, dialect)
@@ -146,6 +146,14 @@ func reopen(t *testing.T, old, this, form, dialect string) {
 		n.Kill()
 		n = startNode(t, this, flags...)
 		output(t, "", this, "restore", file, "--users", "--addr", n.Redis)
+	case "founded":
+		file := filepath.Join(t.TempDir(), "all.backup")
+		output(t, "", old, "backup", "--addr", n.Redis, "--output", file)
+		n.Kill()
+		n.Dir = t.TempDir()
+		n.Arg("--data", n.Dir)
+		output(t, "", this, "serve", "--name", n.Name, "--data", n.Dir, "--bootstrap-expect", "1", "--restore", file, "--restore-users", "take")
+		takeOver(t, n, this, true)
 	default:
 		takeOver(t, n, this, saved)
 	}

@@ -59,7 +59,7 @@ func keysAt(t *testing.T, second int64, part file, content []byte) (int, error) 
 	head, _ := backup.Header{}.Append(nil)
 	empty, base, dir := bytes.NewBuffer(head), file{base: true, time: 1, cluster: "c", stream: testStream}, t.TempDir()
 	fsm.NewStateAt(fsm.NewestLevel).Freeze().Encode(empty)
-	data, err := open(t, dir, map[file][]byte{base: encoded(base, empty.Bytes()), part: content}).Rebuild(t.Context(), Moment{second: second}, dir, nil)
+	data, err := open(t, dir, map[file][]byte{base: encoded(base, empty.Bytes()), part: content}).Rebuild(t.Context(), Moment{second: second}, backup.In(dir), nil)
 	if err != nil {
 		return 0, err
 	}
@@ -174,7 +174,7 @@ func TestLatestOfTwoClustersIsRefused(t *testing.T) {
 		{base: true, time: 1, cluster: "a", stream: testStream, keys: 9}:     nil,
 		{base: true, time: 9, cluster: "b", stream: strings.Repeat("b", 40)}: nil,
 	})
-	if _, err := a.Rebuild(t.Context(), Moment{}, "", nil); err == nil || !strings.Contains(err.Error(), "of cluster a") {
+	if _, err := a.Rebuild(t.Context(), Moment{}, backup.In(""), nil); err == nil || !strings.Contains(err.Error(), "of cluster a") {
 		t.Error(err)
 	}
 }

@@ -20,23 +20,23 @@ const applySize = 256 << 10
 
 var errNoBase = errors.New("the archive has no base, so nothing can be restored yet")
 
-// Rebuild returns the data of a moment; see backup.Open for workDir. It calls warn for a damaged base that an older one replaces.
-func (a *Archive) Rebuild(ctx context.Context, m Moment, workDir string, warn func(error)) (data backup.Data, err error) {
-	r, err := a.rebuild(ctx, m, workDir, warn)
+// Rebuild returns the data of a moment. It calls warn for a damaged base that an older one replaces.
+func (a *Archive) Rebuild(ctx context.Context, m Moment, open backup.Opener, warn func(error)) (data backup.Data, err error) {
+	r, err := a.rebuild(ctx, m, open, warn)
 	if err != nil {
 		return data, err
 	}
 	return r.data, nil
 }
 
-func (a *Archive) rebuild(ctx context.Context, m Moment, workDir string, warn func(error)) (_ *replayer, err error) {
+func (a *Archive) rebuild(ctx context.Context, m Moment, open backup.Opener, warn func(error)) (_ *replayer, err error) {
 	var data backup.Data
 	bases := a.basesFor(m)
 	if err := a.checkReach(m, bases); err != nil {
 		return nil, err
 	}
 	for {
-		if data, err = a.openBase(ctx, bases[0], workDir); err == nil {
+		if data, err = a.openBase(ctx, bases[0], open); err == nil {
 			break
 		} else if bases = bases[1:]; len(bases) == 0 || ctx.Err() != nil || errors.As(err, new(backup.WorkError)) {
 			return nil, err
@@ -83,11 +83,11 @@ func (a *Archive) describe() (text string) {
 	return text
 }
 
-func (a *Archive) openBase(ctx context.Context, base file, workDir string) (data backup.Data, err error) {
+func (a *Archive) openBase(ctx context.Context, base file, open backup.Opener) (data backup.Data, err error) {
 	progress := display.NewProgress("base")
 	defer progress.Done()
 	err = a.read(ctx, base, func(_ header, r io.Reader) (err error) {
-		data, err = backup.Open(io.TeeReader(r, counter(progress.Add)), workDir)
+		data, err = open(io.TeeReader(r, counter(progress.Add)))
 		return err
 	})
 	if err != nil && data.State != nil {
@@ -219,7 +219,7 @@ func (a *Archive) Verify(ctx context.Context, workDir string) error {
 }
 
 func (a *Archive) verify(ctx context.Context, base file, later []file, workDir string) error {
-	data, err := a.openBase(ctx, base, workDir)
+	data, err := a.openBase(ctx, base, backup.In(workDir))
 	if err != nil {
 		return err
 	}

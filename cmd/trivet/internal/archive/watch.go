@@ -33,7 +33,7 @@ func (a *Archive) Watch(ctx context.Context, from, until Moment, workDir string,
 	if !slices.Contains(a.basesFor(until), a.basesFor(from)[0]) {
 		return end, fmt.Errorf("the archive has a gap before %s; restore each period separately:%s", display.Escape(until.String()), a.describe())
 	}
-	r, err := a.rebuild(ctx, from, workDir, func(error) {})
+	r, err := a.rebuild(ctx, from, backup.In(workDir), func(error) {})
 	if err != nil {
 		return end, err
 	}

@@ -143,7 +143,7 @@ func checkState(state io.Reader, cluster facts) error {
 	case cluster.fields["newest_level"] != "" && level > uint64(cluster.fields.number("newest_level")):
 		return fmt.Errorf("the backup is of level %d, which %v cannot reach: upgrade it", level, cluster)
 	case cluster.fields.number("disk_size") > 0 && free < need:
-		return fmt.Errorf("the backup does not fit: a restore needs %d MB of free disk space on each node, and %v has %d MB", need>>20, cluster, free>>20)
+		return fmt.Errorf("the backup does not fit: a restore needs %d MB of free disk space on each node, and %v has %d MB%s", need>>20, cluster, free>>20, backup.FoundingAdvice)
 	}
 	return nil
 }
