@@ -64,6 +64,8 @@ func TestRejects(t *testing.T) {
 		{"metrics: {serviceMonitor: {enabled: true}, podMonitor: {enabled: true}}", "would both scrape"},
 		{"auth: {enabled: false, usersSecret: users}", "auth.usersSecret without auth.enabled"},
 		{"restore: {source: last.trivet}", "restore.existingClaim"},
+		{"restore: {offline: true}", "restore.source"},
+		{"restore: {source: 's3://a/b/', at: latest}", "restore.offline"},
 		{"recover: {pod: trivet-0}", "both the pod and the token"},
 		{"recover: {pod: trivet-3, token: x}", "trivet-3 is not one of the pods: trivet-0, trivet-1, trivet-2"},
 		{"serviceAccount: {create: false}", "serviceAccount.name is empty"},

@@ -44,6 +44,7 @@ repeatedly; it skips steps that are already done.`,
 	f.DurationVar(&r.Rollout.Timeout, "ready-timeout", 20*time.Second, "how long to wait for pods that are down before refusing a rollout")
 	f.StringVar(&r.Storage, "storage", "", "size of each volume, such as 8Gi (default: no volumes)")
 	f.StringVar(&r.BackupClaim, "claim", "", "PersistentVolumeClaim to create if it does not exist, as JSON (default: none)")
+	f.StringVar(&r.FirstClaim, "first-claim", "", "the first pod's PersistentVolumeClaim as JSON, to create for a restore if there is no StatefulSet (default: none)")
 	f.StringVar(&r.Secret.Name, "secret", "", "Secret to create or complete (default: none)")
 	f.StringSliceVar(&r.Secret.Generate, "make", nil, "keys to generate in the Secret: "+helmhook.PeerSecretKey+", "+helmhook.GossipKey+" (default: none)")
 	f.StringVar(&r.Secret.PasswordKey, "password-key", "", "key of the password in the Secret (default: none)")

@@ -412,8 +412,8 @@ backup:
     storageClass: ""
     # -- Access modes
     accessModes: [ReadWriteOnce]
-    # -- Size; it must hold `keep` backups plus one, each about as large as the data
-    size: 8Gi
+    # -- Size; it must hold `keep` backups plus one, each about as large as the data. If empty, that many times persistence.size
+    size: ""
 
 archive:
   # -- Keep a continuous archive, from which any second can be restored
@@ -429,17 +429,21 @@ archive:
     storageClass: ""
     # -- Size; it must hold a compressed copy of the data for each day, and all writes
     size: 20Gi
-  # -- Resources of its pod, in which you also run restores
+  # -- Resources of its pod, in which you also run restores. An empty memory limit means that of the nodes, or at least 1Gi
   resources:
     requests:
       cpu: 20m
       memory: 64Mi
     limits:
-      memory: 1Gi
+      memory: ""
 
 restore:
-  # -- Backup to restore at install time: `s3://bucket/key`, or a file name in existingClaim
+  # -- Backup to restore at install time: `s3://bucket/key`, or a file name in existingClaim. For an archive, `s3://bucket/prefix/` or `/`
   source: ""
+  # -- Restore straight into the first pod's volume, before the nodes start. The backup may then fill 80 % of a volume instead of under half
+  offline: false
+  # -- The moment of an archive, such as `latest`, `before:ID` or a time; needs offline
+  at: ""
   # -- Claim that holds the backup, such as a previous release's FULLNAME-backup
   existingClaim: ""
   # -- `take` replaces the users with the backup's. `skip` leaves them out even if auth is disabled. If empty, they are left out, and a cluster without a password refuses a backup that has some

@@ -70,7 +70,8 @@ annotations:
 It is the same for 3 and 5, so that scaling does not restart the pods. */}}
 {{- define "trivet.bootstrapExpect" -}}
 {{- $n := int .Values.replicas -}}
-{{- if eq $n 1 }}1{{ else }}{{ max 3 (add1 (div $n 2)) }}{{ end -}}
+{{- /* After an offline restore the first pod is a cluster, and the others must not create another. */ -}}
+{{- if eq $n 1 }}1{{ else if .Values.restore.offline }}0{{ else }}{{ max 3 (add1 (div $n 2)) }}{{ end -}}
 {{- end }}
 
 {{/* The Secret with the password, and its key. */}}
@@ -83,7 +84,7 @@ It is the same for 3 and 5, so that scaling does not restart the pods. */}}
 {{- $q := toString . -}}
 {{- $units := dict "" 1 "k" 1000 "M" 1000000 "G" 1000000000 "T" 1000000000000 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 -}}
 {{- $unit := regexFind "[A-Za-z]*$" $q -}}
-{{- if not (hasKey $units $unit) }}{{ fail (printf "resources.limits.memory: %q is not a quantity of bytes such as 512Mi or 2Gi" $q) }}{{ end -}}
+{{- if not (hasKey $units $unit) }}{{ fail (printf "resources.limits.memory or persistence.size: %q is not a quantity of bytes such as 512Mi or 2Gi" $q) }}{{ end -}}
 {{- mulf (trimSuffix $unit $q | float64) (get $units $unit) | int64 -}}
 {{- end }}
 
@@ -166,7 +167,12 @@ storageClassName: {{ . | quote }}
 {{- define "trivet.backupClaim" -}}
 {{- $b := .Values.backup }}
 {{- if and $b.enabled (not $b.destination) (not $b.persistence.existingClaim) }}
-{{- $spec := dict "accessModes" $b.persistence.accessModes "resources" (dict "requests" (dict "storage" $b.persistence.size)) }}
+{{- $size := $b.persistence.size }}
+{{- if not $size }}
+{{- $bytes := mul (add1 (max $b.keep 1)) (include "trivet.bytes" .Values.persistence.size) }}
+{{- $size = printf "%dGi" (div (add $bytes 1073741823) 1073741824) }}
+{{- end }}
+{{- $spec := dict "accessModes" $b.persistence.accessModes "resources" (dict "requests" (dict "storage" $size)) }}
 {{- $spec = merge $spec (include "trivet.storageClass" $b.persistence.storageClass | fromYaml) }}
 {{- /* Without the label by which Argo CD finds what it may prune. */}}
 {{- $labels := merge (dict "app.kubernetes.io/name" "trivet" "app.kubernetes.io/managed-by" "trivet") (.Values.commonLabels | default dict) }}
@@ -237,6 +243,12 @@ storageClassName: {{ . | quote }}
 {{- if and $v.restore.source (not (hasPrefix "s3://" $v.restore.source)) (not $v.restore.existingClaim) }}
 {{- fail "restore.source is a file: name the claim that holds it in restore.existingClaim" }}
 {{- end }}
+{{- if and $v.restore.offline (not (and $v.restore.source $v.persistence.enabled)) }}
+{{- fail "restore.offline fills the first pod's volume: it needs restore.source and persistence.enabled" }}
+{{- end }}
+{{- if and $v.restore.at (not $v.restore.offline) }}
+{{- fail "restore.at needs restore.offline=true" }}
+{{- end }}
 {{- if ne (empty $v.recover.pod) (empty $v.recover.token) }}
 {{- fail "recover needs both the pod and the token" }}
 {{- end }}
@@ -255,5 +267,17 @@ storageClassName: {{ . | quote }}
 {{- fail (printf "replicas: from %d to %d would stop a majority of the members at once. Scale down one step at a time (9, 7, 5, 3); docs/kubernetes.md, Scale, says how to go from 3 to 1" (int .spec.replicas) (int $v.replicas)) }}
 {{- end }}
 {{- include "trivet.validatePeerSecret" (dict "old" . "auth" $v.peerSecret.auth) }}
+{{- end }}
+{{- end }}
+
+{{/* The first pod's claim as JSON, if a restore is to fill it before the StatefulSet exists. */}}
+{{- define "trivet.firstClaim" -}}
+{{- if and .Values.restore.offline .Release.IsInstall }}
+{{- $p := .Values.persistence }}
+{{- $spec := dict "accessModes" $p.accessModes "resources" (dict "requests" (dict "storage" $p.size)) }}
+{{- $spec = merge $spec (include "trivet.storageClass" $p.storageClass | fromYaml) }}
+{{- $labels := include "trivet.selectorLabels" . | fromYaml }}
+{{- $meta := dict "name" (printf "data-%s-0" (include "trivet.fullname" .)) "labels" $labels "annotations" ($p.annotations | default dict) }}
+{{- dict "apiVersion" "v1" "kind" "PersistentVolumeClaim" "metadata" $meta "spec" $spec | toJson }}
 {{- end }}
 {{- end }}

@@ -16,7 +16,13 @@
 {{- $_ = set $pod.spec "restartPolicy" "Always" }}
 {{- $_ = set $pod.spec "volumes" (append ($pod.spec.volumes | default list) (dict "name" "work" "emptyDir" dict)) }}
 {{- $_ = set $container "volumeMounts" (append ($container.volumeMounts | default list) (dict "name" "work" "mountPath" "/work")) }}
-{{- $_ = set $container "resources" ($a.resources | default dict) }}
+{{- $resources := deepCopy ($a.resources | default dict) }}
+{{- if eq (toString ($resources.limits).memory) "" }}
+{{- /* A restore in this pod needs memory for all keys. */}}
+{{- $large := gt (int64 (include "trivet.memoryLimit" .)) 1073741824 }}
+{{- $_ = set $resources.limits "memory" (ternary ((.Values.resources).limits).memory "1Gi" $large) }}
+{{- end }}
+{{- $_ = set $container "resources" $resources }}
 {{- if $s3 }}
 {{- $_ = set $container "readinessProbe" (dict "httpGet" (dict "path" "/readyz" "port" 8379) "periodSeconds" 5) }}
 {{- end }}

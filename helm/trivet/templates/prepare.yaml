@@ -4,7 +4,7 @@
 {{- $password := include "trivet.madePassword" . }}
 {{- $made := or $secrets $password }}
 {{- $before := "pre-install,pre-upgrade,pre-rollback" }}
-{{- $rights := dict "helm.sh/hook" (ternary (print $before ",post-install") $before (not (empty .Values.restore.source))) "helm.sh/hook-weight" "-10" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" }}
+{{- $rights := dict "helm.sh/hook" (ternary (print $before ",post-install") $before (not (or .Values.restore.offline (empty .Values.restore.source)))) "helm.sh/hook-weight" "-10" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" }}
 {{- $pods := list }}
 {{- $claims := list }}
 {{- range $i := until 9 }}
@@ -29,8 +29,11 @@ rules:
   - {apiGroups: [""], resources: [secrets], resourceNames: [{{ $full }}], verbs: [get, patch]}
   {{- end }}
   - {apiGroups: [""], resources: [pods], resourceNames: {{ toJson $pods }}, verbs: [get{{ if $password }}, patch{{ end }}]}
-  {{- if include "trivet.backupClaim" . }}
+  {{- if or (include "trivet.backupClaim" .) (include "trivet.firstClaim" .) }}
   - {apiGroups: [""], resources: [persistentvolumeclaims], verbs: [create]}
+  {{- end }}
+  {{- if include "trivet.backupClaim" . }}
+  - {apiGroups: [""], resources: [persistentvolumeclaims], resourceNames: [{{ $full }}-backup], verbs: [get]}
   {{- end }}
   {{- if .Values.persistence.enabled }}
   - {apiGroups: [""], resources: [persistentvolumeclaims], resourceNames: {{ toJson $claims }}, verbs: [get, patch]}
@@ -82,6 +85,9 @@ spec:
     {{- end }}
     {{- with include "trivet.backupClaim" . }}
     {{- $args = concat $args (list "--claim" .) }}
+    {{- end }}
+    {{- with include "trivet.firstClaim" . }}
+    {{- $args = concat $args (list "--first-claim" .) }}
     {{- end }}
     {{- if $made }}
     {{- $args = concat $args (list "--secret" $full) }}

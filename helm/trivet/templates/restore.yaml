@@ -1,4 +1,4 @@
-{{- with .Values.restore.source }}
+{{- with and (not .Values.restore.offline) .Values.restore.source }}
 # Fills the cluster at its first install. A cluster that has data is refused, unless
 # it is this backup's: then the Job does nothing.
 apiVersion: batch/v1

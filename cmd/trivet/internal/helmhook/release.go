@@ -22,6 +22,7 @@ type Release struct {
 	CheckScale  bool   // refuse a scale-down that would lose the quorum
 	Storage     string // size of each volume, such as 8Gi; "" for no volumes
 	BackupClaim string // JSON of a PersistentVolumeClaim to create; "" for none
+	FirstClaim  string // likewise, the first pod's, which a restore is to fill
 	Secret      SecretSpec
 	Rollout     RolloutSpec
 }
@@ -48,6 +49,11 @@ func (r *Release) Prepare(ctx context.Context) error {
 	}
 	if set != nil {
 		if err := r.checkRollout(ctx, set); err != nil {
+			return err
+		}
+	}
+	if set == nil && r.FirstClaim != "" { // a rollback to the first revision has it too
+		if err := r.createFirstClaim(ctx); err != nil {
 			return err
 		}
 	}

@@ -72,3 +72,20 @@ func TestRestoreOnce(t *testing.T) {
 		}
 	}
 }
+
+// The volumes of an old release would form their cluster again, beside the restored pod.
+func TestFirstClaim(t *testing.T) {
+	const first, old = "persistentvolumeclaims/data-set-0", "persistentvolumeclaims/data-set-2"
+	for _, leftOver := range []bool{false, true} {
+		r, api, _ := newRelease(t)
+		r.FirstClaim = `{"metadata": {"name": "data-set-0"}}`
+		if leftOver {
+			api.Put(old, claimOf("8Gi"))
+		}
+		for range 2 {
+			if err := r.Prepare(t.Context()); (err != nil) != leftOver || (api.Get(first) == nil) != leftOver {
+				t.Errorf("an old volume: %v; the first claim: %v; %v", leftOver, api.Get(first), err)
+			}
+		}
+	}
+}

@@ -54,9 +54,36 @@ func (r *Release) createBackupClaim(ctx context.Context) error {
 		return nil
 	}
 	if err != nil {
+		// A quota refuses a claim even if it exists, maybe with a smaller size.
+		if old, _ := get[claim](ctx, r, coreAPI, "persistentvolumeclaims", r.Name+"-backup"); old != nil {
+			return nil
+		}
 		return fmt.Errorf("the volume for backups: %w", err)
 	}
 	r.logf("created the volume for backups")
+	return nil
+}
+
+// maxReplicas is the chart's.
+const maxReplicas = 9
+
+// createFirstClaim creates the volume that the StatefulSet will give its first pod. One that exists may be left from
+// a restore that has failed, and the next one refuses it unless it is empty.
+func (r *Release) createFirstClaim(ctx context.Context) error {
+	for i := 1; i < maxReplicas; i++ {
+		name := "data-" + r.podName(i)
+		switch old, err := get[claim](ctx, r, coreAPI, "persistentvolumeclaims", name); {
+		case err != nil:
+			return err
+		case old != nil:
+			return fmt.Errorf("the volume %s is left from an earlier release, whose cluster would run beside the restored one: "+
+				"delete that release's data volumes, or choose another name", name)
+		}
+	}
+	err := r.call(ctx, http.MethodPost, coreAPI, "persistentvolumeclaims", "", json.RawMessage(r.FirstClaim), nil)
+	if err != nil && !isStatus(err, http.StatusConflict) {
+		return fmt.Errorf("the first pod's volume: %w", err)
+	}
 	return nil
 }
 
