@@ -92,7 +92,7 @@ func (f *archiveFlags) keepArchive(cmd *cobra.Command, c *admin.Client, output s
 			return err
 		}
 		defer probe.server.Close()
-		o.Stored = func() { probe.ready.Store(true) }
+		o.Ready = func() { probe.ready.Store(true) }
 	}
 	saveMemory()
 	return archive.Follow(cmd.Context(), o)

@@ -21,7 +21,8 @@ type Options struct {
 	Retain    time.Duration
 	BaseEvery time.Duration
 	Log       *slog.Logger
-	Stored    func() // is called whenever changes were stored; may be nil
+	// Ready is called whenever changes were stored, once the archive is listed. It may be nil.
+	Ready func()
 }
 
 // maxBuffered is how many bytes of changes may wait for the store.
@@ -52,6 +53,7 @@ type progress struct {
 	gap        int64  // when this process last found one, in Unix seconds
 	fresh      bool   // this process has stored the part
 	stuck      bool   // the store refuses the next one
+	listed     bool   // the keeper has read the whole listing, so the cluster can be told what is archived
 	idle       bool   // nothing has changed since the part, and the store is metered
 	current    int64  // the last second whose data the archive has; later than the part while idle
 }

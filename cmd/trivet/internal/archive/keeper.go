@@ -67,6 +67,7 @@ func (k *keeper) run(ctx context.Context, resumed file) {
 
 // learn takes from a listing what the newest part does not say.
 func (p *progress) learn(found *Archive, resumed file) {
+	p.listed = true
 	if p.start == unknownStart {
 		p.start = resumed.to // if its run is gone, no older base reaches it
 		if i := slices.IndexFunc(found.runs, func(r run) bool { return r.has(resumed.stream, resumed.to) }); i >= 0 {

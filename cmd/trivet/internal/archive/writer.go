@@ -169,8 +169,8 @@ func (w *writer) store(ctx context.Context, f file, content []byte) error {
 			s.start = f.from
 		}
 	})
-	if w.Stored != nil {
-		w.Stored()
+	if w.Ready != nil && w.progress().listed {
+		w.Ready()
 	}
 	return nil
 }
