@@ -36,11 +36,11 @@ func In(workDir string) Opener {
 	return func(r io.Reader) (Data, error) { return Open(r, workDir) }
 }
 
-// Into returns an Opener that fills a node's empty store, and fails if more than so many bytes stay in memory.
-func Into(segments *cold.Store, maxPinned int) Opener {
+// Into returns an Opener that fills the empty store of a node's directory, and fails if more than so many bytes stay in memory.
+func Into(dir string, segments *cold.Store, maxPinned int) Opener {
 	return func(r io.Reader) (d Data, err error) {
 		if d.Header, err = Read(r); err == nil {
-			d.State, err = offline.OpenIn(r, segments, maxPinned)
+			d.State, err = offline.OpenIn(r, dir, segments, maxPinned)
 		}
 		return d, err
 	}

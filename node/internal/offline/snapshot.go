@@ -18,6 +18,11 @@ type Snapshot struct {
 // FirstSnapshot returns the data with the chosen users. The caller releases it.
 func (s *State) FirstSnapshot(users acl.Import) (_ Snapshot, err error) {
 	defer s.recover(&err)
+	if s.player != nil && s.cold.DiskBytes() > 0 { // the changes have left garbage
+		if err := s.collect(); err != nil {
+			return Snapshot{}, WorkError{err}
+		}
+	}
 	if fsm.FeatureColdSnapshots.On(s.state.Level()) {
 		if err := s.finish(s.state.NewPass(true, nil)); err != nil {
 			return Snapshot{}, WorkError{err}

@@ -22,20 +22,18 @@ const (
 	memory   = 256 << 20 // of the node whose shares decide what is evicted
 	cache    = 16 << 20
 	maxDirty = 32 << 20 // unsynced pages count toward a container's memory
-	// The segments may grow by a share of their size, or by minWaste, before their garbage is deleted.
-	wasteShare = 16
-	minWaste   = 64 << 20
 )
 
 // A State is the data of a backup, to which changes can be applied. It is for one goroutine.
 type State struct {
-	dir       string // the temporary one; "" if the segments are a node's
-	maxPinned int    // bytes; 0 for any number
+	dir       string
+	borrowed  bool // the directory and the segments are a node's
+	maxPinned int  // bytes; 0 for any number
 	cold      *cold.Store
 	state     *fsm.State
 	player    *fsm.Player // see play
 	db        int
-	collected int64 // bytes of segments after the last collection
+	collectAt int64 // bytes of segments
 }
 
 // Open decodes and checks what follows a backup's header. It makes a temporary directory in parent, or for "" in the system's.
@@ -54,10 +52,10 @@ func Open(r io.Reader, parent string) (_ *State, err error) {
 	return s, nil
 }
 
-// OpenIn is Open with a node's empty store in place of the temporary directory. It and Apply fail if more
+// OpenIn is Open with a node's directory and its empty store in place of the temporary directory. It and Apply fail if more
 // than so many bytes are pinned.
-func OpenIn(r io.Reader, segments *cold.Store, maxPinned int) (*State, error) {
-	s := &State{cold: segments, maxPinned: maxPinned}
+func OpenIn(r io.Reader, dir string, segments *cold.Store, maxPinned int) (*State, error) {
+	s := &State{dir: dir, borrowed: true, cold: segments, maxPinned: maxPinned}
 	if err := s.decode(r); err != nil {
 		return nil, err
 	}
@@ -123,7 +121,7 @@ func (s syncer) Write(b []byte) (int, error) {
 
 // Close deletes the data from the disk.
 func (s *State) Close() error {
-	if s.dir == "" {
+	if s.borrowed {
 		s.cold.Retain(s.cold.Seal(), nil)
 		return s.cold.Collect()
 	}
@@ -138,7 +136,7 @@ func (s *State) Apply(blocks []byte) (err error) {
 		if err != nil {
 			return err
 		}
-		if err := cmp.Or(s.evict(), s.collect()); err != nil {
+		if err := cmp.Or(s.evict(), s.collectIfDue()); err != nil {
 			return WorkError{err}
 		}
 		if s.maxPinned > 0 && s.state.Footprint().Pinned > int64(s.maxPinned) {
@@ -165,44 +163,6 @@ func (s *State) finish(pass *fsm.Pass) error {
 	}
 	_, err := syncer{s.cold}.Write(nil)
 	return err
-}
-
-// collect frees the space of jobs that are done. It compacts as a node with a full disk does.
-func (s *State) collect() error {
-	if s.cold.DiskBytes() < s.collected+max(s.collected/wasteShare, minWaste) {
-		return nil
-	}
-	for {
-		usage, err := s.sweep()
-		if err != nil {
-			return err
-		}
-		sparse, _ := s.cold.Sparse(usage, max(s.collected/(2*wasteShare), minWaste), s.collected)
-		if len(sparse) == 0 {
-			return nil
-		}
-		before := s.collected
-		if err := s.finish(s.state.NewPass(false, func(segment *value.Segment) bool { return sparse[segment] })); err != nil {
-			return err
-		}
-		if _, err := s.sweep(); err != nil || s.collected >= before {
-			return err
-		}
-	}
-}
-
-// sweep deletes the segments that the state does not use, and returns what it uses of the others.
-func (s *State) sweep() (cold.Usage, error) {
-	view, mark, usage := s.state.Freeze(), s.cold.Seal(), cold.Usage{}
-	view.SumStubs(usage.Add)
-	view.Release()
-	if err := s.cold.Sync(); err != nil {
-		return nil, err
-	}
-	s.cold.Retain(mark, usage.Segments())
-	err := s.cold.Collect()
-	s.collected = s.cold.DiskBytes()
-	return usage, err
 }
 
 // Advance moves the time to that of the last change, or to a later one. Reads hide what has expired by then.
