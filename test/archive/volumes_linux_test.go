@@ -31,8 +31,12 @@ var (
 
 const (
 	nodeMemory = 1 << 30 // the chart's
-	jobSize    = 1 << 10
-	jobBatch   = 1000
+	chartMiB   = 8192    // its volumes
+	// fixedMiB is what the log and the file system take of any volume. Keys and garbage need space too, so those cases
+	// get it back as far as it weighs more than on the chart's volumes.
+	fixedMiB = 203
+	jobSize  = 1 << 10
+	jobBatch = 1000
 )
 
 // job returns bytes that depend on its number, and do not compress.
@@ -131,7 +135,11 @@ func confined(t *testing.T, nodes, mebibytes int) *site {
 func TestFourFifths(t *testing.T) {
 	for name, b := range map[string]backlog{"list": listBacklog, "keys": keyBacklog, "archive-list": listBacklog, "archive-keys": keyBacklog} {
 		t.Run(name, func(t *testing.T) {
-			s, old := confined(t, *volumeNodes, *volumeMiB), newSite(t, 1)
+			mebibytes := *volumeMiB
+			if name != "list" {
+				mebibytes += fixedMiB * max(chartMiB-mebibytes, 0) / chartMiB
+			}
+			s, old := confined(t, *volumeNodes, mebibytes), newSite(t, 1)
 			volume := int64(*volumeMiB) << 20
 			first, end := 0, int(volume*4/5)/(jobSize+b.overhead)+jobBatch
 			old.move(b, 0, end, 0, 0)
@@ -151,7 +159,7 @@ func TestFourFifths(t *testing.T) {
 			if err != nil || info.Size() < volume*4/5 {
 				t.Fatalf("the backup is too small for this test: %+v, %v", info, err)
 			}
-			t.Logf("the backup has %d jobs and %d MiB, which is %.1f %% of a volume", end-first, info.Size()>>20, 100*float64(info.Size())/float64(volume))
+			t.Logf("the backup has %d jobs and %d MiB, which is %.1f %% of a volume", end-first, info.Size()>>20, 100*float64(info.Size())/float64(int64(mebibytes)<<20))
 			old.Nodes[0].Kill()
 			os.RemoveAll(old.Nodes[0].Dir)
 			if first == 0 {
@@ -192,7 +200,9 @@ func TestTooLargeToFound(t *testing.T) {
 	}
 
 	old.do("FLUSHALL")
-	members := backlog{add: func(ctx context.Context, p redis.Pipeliner, number int) { p.ZAdd(ctx, "retry", redis.Z{Member: number}) }}
+	members := backlog{add: func(ctx context.Context, p redis.Pipeliner, number int) {
+		p.ZAdd(ctx, "retry", redis.Z{Member: number})
+	}}
 	old.move(members, 0, 3_000_000, 0, 0)
 	out, err = foundWithin(t, 256<<20, confined(t, 1, 1024).Nodes[0], old.backup())
 	if err == nil || !strings.Contains(string(out), "give the nodes more") {
