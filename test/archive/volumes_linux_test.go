@@ -189,13 +189,13 @@ func TestFourFifths(t *testing.T) {
 	}
 }
 
-// What does not fit is refused with the cause, and takes no space afterwards.
+// What does not fit is refused with the cause, and its space is freed.
 func TestTooLargeToFound(t *testing.T) {
 	old := newSite(t, 1)
 	old.move(listBacklog, 0, 400_000, 0, 0)
 	n := confined(t, 1, 300).Nodes[0]
 	out, err := foundWithin(t, nodeMemory, n, old.backup())
-	if size, used := space(t, n.Dir); err == nil || !strings.Contains(string(out), "larger volumes") || used > size/2 {
+	if size, used := space(t, n.Dir); err == nil || !strings.Contains(string(out), "larger volumes") || used > fixedMiB<<20 {
 		t.Errorf("%d of %d bytes stay in use: %v: %s", used, size, err, out)
 	}
 
