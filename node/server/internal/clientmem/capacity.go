@@ -63,9 +63,12 @@ func (p *Pool) Rejected(maxClients int) {
 }
 
 // pressure is the level of the heap, or a higher one if gaps and connections take more than usual.
-func (c *capacity) pressure() int {
+func (c *capacity) pressure() int { return int(c.gauge.LevelOf(c.used())) }
+
+// used returns the bytes that pressure goes by.
+func (c *capacity) used() int64 {
 	beside := c.gaps.Load() + c.clients.Load()*ConnBytes - c.gauge.Memory/32*usualGaps
-	return int(c.gauge.LevelOf(c.gauge.Read().Live + max(beside, 0)))
+	return c.gauge.Read().Live + max(beside, 0)
 }
 
 // endSurplus closes idle connections once the heap has grown into their memory. Blocked clients go first,

@@ -17,6 +17,8 @@ const (
 	waitBytes = 128
 	// leastKept is what a client may keep without ever being closed for it.
 	leastKept = 16 << 10
+	// mostSubscribed is the share of the memory that subscriptions may have. To give it back takes some more.
+	mostSubscribed cost.Share = 14
 )
 
 var errNoRoom = resp.Err("OOM this node has no memory for more subscriptions")
@@ -31,9 +33,14 @@ type keeping struct {
 
 // fits reports whether there is memory for so many more bytes of subscriptions.
 func (k *keeping) fits(bytes int64) bool {
-	assured := int64(cost.ClientShare.Of(int(k.gauge.Memory)))
-	return k.subscribed.Load()+bytes <= assured || k.gauge.LevelOf(k.gauge.Read().Live+bytes) < pressure.Tight
+	total := k.subscribed.Load() + bytes
+	if k.gauge.Heap == nil || total <= k.share(cost.ClientShare) {
+		return true
+	}
+	return total <= k.share(mostSubscribed) && k.gauge.LevelOf(k.gauge.Read().Live+bytes) < pressure.Tight
 }
+
+func (k *keeping) share(s cost.Share) int64 { return int64(s.Of(int(k.gauge.Memory))) }
 
 // keptBy returns about how many bytes a client keeps.
 func keptBy(conn *client.Conn) int64 {
@@ -44,10 +51,14 @@ func keptBy(conn *client.Conn) int64 {
 	return bytes
 }
 
-// shed closes the clients that keep the most, once the heap has grown into their memory. They hold no job.
-func (k *keeping) shed(conns *client.Registry) {
-	now := k.gauge.Read()
-	if now.Level < pressure.Critical || now.Collections <= k.shedAt+1 { // one that had begun has still seen their memory
+// shed closes the clients that keep the most, once the heap has grown into their memory. They hold no job. So many bytes are in use.
+func (k *keeping) shed(conns *client.Registry, used int64) {
+	from, spared := pressure.Critical, k.share(assuredShare)
+	if k.subscribed.Load() > k.share(cost.ClientShare) { // that much takes long to give back
+		from, spared = pressure.Short, k.share(cost.ClientShare)
+	}
+	collections := k.gauge.Read().Collections
+	if k.gauge.LevelOf(used) < from || collections <= k.shedAt+1 { // one that had begun has still seen their memory
 		return
 	}
 	type keeper struct {
@@ -63,11 +74,11 @@ func (k *keeping) shed(conns *client.Registry) {
 	}
 	slices.SortStableFunc(keepers, func(a, b keeper) int { return cmp.Compare(b.bytes, a.bytes) })
 	for _, next := range keepers {
-		if total <= k.gauge.Memory/32*assuredShare || k.gauge.LevelOf(now.Live) < pressure.Critical {
+		if total <= spared || k.gauge.LevelOf(used) < from-1 {
 			return
 		}
 		next.conn.EndFor(counters.EndedByMemory)
-		total, now.Live, k.shedAt = total-next.bytes, now.Live-next.bytes, now.Collections
+		total, used, k.shedAt = total-next.bytes, used-next.bytes, collections
 	}
 }
 

@@ -49,7 +49,7 @@ func (p *Pool) Watch(conns *client.Registry) {
 	stalls := stallWatch{pool: p, conns: conns}
 	tick.Every(conns.Ctx.Done(), watchPeriod, func() {
 		stalls.check()
-		p.keeping.shed(conns)
+		p.keeping.shed(conns, p.capacity.used())
 		p.capacity.endSurplus(conns)
 	})
 }
