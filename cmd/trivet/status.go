@@ -33,8 +33,8 @@ member supports a higher one.
 
 With --storage, RESIDENT is the data in the node's memory, and COLD is the data
 that it keeps only on disk. PINNED is the part that cannot leave memory, such as
-keys; at LIMIT, commands that add data fail. FULL IN estimates when the disk
-will be full, if it is filling.`,
+large sorted sets; at LIMIT, commands that add data fail. FULL IN estimates when
+the disk will be full, if it is filling.`,
 		Example: `  trivet status --addr 10.0.0.1:6379,10.0.0.2:6379
   trivet status -o json | jq .node.data_bytes`,
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -248,8 +248,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: t}
             exp_annotations:
-              summary: "trivet's keys and other pinned data use 85% of their memory limit"
-              description: Keys cannot move to disk. At the limit, commands that add data fail with OOM. Drain queues, delete finished jobs, or give every node more memory.
+              summary: "trivet's pinned data use 85% of their memory limit"
+              description: Large sorted sets, and a few bytes of each key, cannot move to disk. At the limit, commands that add data fail with OOM. Drain queues, delete finished jobs, or give every node more memory.
               runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetpinnedmemoryhigh
       - {eval_time: 70m, alertname: TrivetDiskFull, exp_alerts: []}
       - eval_time: 85m

@@ -272,8 +272,8 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "trivet's keys and other pinned data use {{ $value | humanizePercentage }} of their memory limit"
-          description: Keys cannot move to disk. At the limit, commands that add data fail with OOM. Drain queues, delete finished jobs, or give every node more memory.
+          summary: "trivet's pinned data use {{ $value | humanizePercentage }} of their memory limit"
+          description: Large sorted sets, and a few bytes of each key, cannot move to disk. At the limit, commands that add data fail with OOM. Drain queues, delete finished jobs, or give every node more memory.
           runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetpinnedmemoryhigh
       - alert: TrivetJobsHeld
         expr: max by (namespace, job) (avg_over_time(trivet_jobs_held[5m])) > 0.5

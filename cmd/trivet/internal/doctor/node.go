@@ -188,7 +188,7 @@ func checkPinned(m metrics) Finding {
 		bad = Wrong
 	}
 	return verdict(pinned > 0.8*limit, bad, fmt.Sprintf("%s of %s", display.Bytes(pinned), display.Bytes(limit)),
-		"keys stay in memory, and at the limit commands that add data fail: drain queues, delete finished jobs, or give every node more memory")
+		"large sorted sets and other pinned data stay in memory, and at the limit commands that add data fail: drain queues, delete finished jobs, or give every node more memory")
 }
 
 // checkCertificates checks the certificate that expires first.
