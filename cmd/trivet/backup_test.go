@@ -212,10 +212,10 @@ func TestBackupKeep(t *testing.T) {
 	}
 }
 
-// On volumes of 900 MiB, a new node has 710 of 852 MiB free. That is too little for a backup of 348.
+// A new cluster needs room for one copy of a backup, and for its log.
 func TestBackupWarnsOfSmallDisk(t *testing.T) {
 	s := server.ClusterStatus{Members: make([]server.Member, 1)}
-	for disk, warns := range map[uint64]bool{0: false, 852 << 20: true, 2 << 30: false} {
+	for disk, warns := range map[uint64]bool{0: false, 400 << 20: true, 852 << 20: false} {
 		var said strings.Builder
 		s.Members[0].Disk = disk
 		if warnOfSmallDisk(s, 348<<20, &said); said.Len() > 0 != warns {

@@ -41,6 +41,7 @@ var errorTexts = map[ErrorID]string{
 	"queue-full":       "QUEUEFULL the queue … would exceed its limit of …, so this command or transaction has had no effect. Wait for its workers, or change the limit with \"trivet limit\"",
 	"queue-limits":     "ERR there can be at most … queue limits; use patterns",
 	"pause-limit":      "ERR at most … keys can be paused, with names of 1 to … bytes",
+	"subscriptions":    "OOM this node has no memory for more subscriptions",
 	"scripts-full":     "OOM scripts take too much memory: SCRIPT FLUSH forgets them",
 	"libraries-full":   "OOM libraries of functions take too much memory: FUNCTION DELETE and FUNCTION FLUSH delete them",
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/internal/pressure"
 	"github.com/trivetdb/trivet/node/server/internal/client"
 	"github.com/trivetdb/trivet/node/server/internal/counters"
@@ -17,11 +17,11 @@ const (
 	waitBytes = 128
 	// leastKept is what a client may keep without ever being closed for it.
 	leastKept = 16 << 10
-	// mostSubscribed is the share of the memory that subscriptions may have. To give it back takes some more.
-	mostSubscribed cost.Share = 14
+	// The 32nds of the memory that subscriptions get in any case, and at most. To give them back takes some more.
+	leastSubscribed, mostSubscribed = 3, 14
 )
 
-var errNoRoom = resp.Err("OOM this node has no memory for more subscriptions")
+var errNoRoom = spec.ErrorID("subscriptions").Reply()
 
 // A keeping is the memory that clients keep while they are idle: subscriptions, and the keys of blocking commands.
 // Nobody could wait for that to come back, so it is in no budget. Like connections, it gets what the heap leaves.
@@ -34,13 +34,13 @@ type keeping struct {
 // fits reports whether there is memory for so many more bytes of subscriptions.
 func (k *keeping) fits(bytes int64) bool {
 	total := k.subscribed.Load() + bytes
-	if k.gauge.Heap == nil || total <= k.share(cost.ClientShare) {
+	if k.gauge.Heap == nil || total <= k.share(leastSubscribed) {
 		return true
 	}
 	return total <= k.share(mostSubscribed) && k.gauge.LevelOf(k.gauge.Read().Live+bytes) < pressure.Tight
 }
 
-func (k *keeping) share(s cost.Share) int64 { return int64(s.Of(int(k.gauge.Memory))) }
+func (k *keeping) share(parts int64) int64 { return k.gauge.Memory / 32 * parts }
 
 // keptBy returns about how many bytes a client keeps.
 func keptBy(conn *client.Conn) int64 {
@@ -54,8 +54,8 @@ func keptBy(conn *client.Conn) int64 {
 // shed closes the clients that keep the most, once the heap has grown into their memory. They hold no job. So many bytes are in use.
 func (k *keeping) shed(conns *client.Registry, used int64) {
 	from, spared := pressure.Critical, k.share(assuredShare)
-	if k.subscribed.Load() > k.share(cost.ClientShare) { // that much takes long to give back
-		from, spared = pressure.Short, k.share(cost.ClientShare)
+	if k.subscribed.Load() > k.share(leastSubscribed) { // that much takes long to give back
+		from, spared = pressure.Short, k.share(leastSubscribed)
 	}
 	collections := k.gauge.Read().Collections
 	if k.gauge.LevelOf(used) < from || collections <= k.shedAt+1 { // one that had begun has still seen their memory
