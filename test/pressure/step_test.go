@@ -76,7 +76,7 @@ func (d dice) step(data int, s *shape) step {
 		st.form = transaction // a worker's single write may wait for an operator
 	}
 	if d.percent(40) {
-		st.beside = pick(d, "a slow backup", "a slow backup", "a digest", "a snapshot", "a replica", "a replica", "listeners", "expiring keys")
+		st.beside = pick(d, "a slow backup", "a slow backup", "a digest", "a snapshot", "a replica", "a replica", "listeners", "expiring keys", "subscribers", "waiters", "churn")
 	}
 	return st
 }
