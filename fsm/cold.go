@@ -12,6 +12,20 @@ import (
 // Eviction says where a node keeps cold data, and how much memory it has.
 type Eviction keyspace.Evictor
 
+// A KeyFilter chooses the keys for [Search], as the field Filter of an Eviction.
+type KeyFilter = keyspace.Filter
+
+// A FoundKey is a result of [Search].
+type FoundKey = keyspace.Found
+
+// Search returns the keys that the state's KeyFilter chooses in a part of a database, and reads few others from the
+// disk. The first cursor is 0, and so is next after the last part.
+func Search(s *State, db, cursor int) (found []FoundKey, next int, err error) {
+	defer catchStorageFault(&err)
+	found, next = s.store.Keys.Search(db, cursor)
+	return found, next, nil
+}
+
 // ResidentShare is the part of a node's memory that resident data always get.
 const ResidentShare = keyspace.ResidentShare
 

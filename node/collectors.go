@@ -239,6 +239,26 @@ func (r stateReader) connect() queues.Do {
 	return r.open()
 }
 
+// catalogKeys returns the filter for the keys that search finds.
+func catalogKeys() fsm.KeyFilter {
+	id, wants := queues.CatalogKeys()
+	return fsm.KeyFilter{ID: id, Wants: wants}
+}
+
+// search implements queues.Search.
+func (r stateReader) search(db, cursor int, found func(key, kind string)) (next int, err error) {
+	if r.stopping.Load() {
+		return 0, errReaderStopping
+	}
+	keys, next, err := r.replica.Search(db, cursor)
+	for _, key := range keys {
+		found(key.Name, key.Kind)
+	}
+	return next, err
+}
+
+var errReaderStopping = errors.New("the node is stopping")
+
 // open returns a connection to this node's state.
 func (r stateReader) open() queues.Do {
 	db := 0
@@ -248,7 +268,7 @@ func (r stateReader) open() queues.Do {
 			args = append(args, []byte(w))
 		}
 		if r.stopping.Load() {
-			return resp.Nil, errors.New("the node is stopping")
+			return resp.Nil, errReaderStopping
 		}
 		now := r.replica.LogTime()
 		switch {

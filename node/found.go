@@ -39,7 +39,7 @@ func Found(cfg Config, users acl.Import, load func(backup.Opener) (backup.Data, 
 	case !unused:
 		return done, fmt.Errorf("data directory %s is in use by a cluster, and nothing was changed: restore into an empty one", cfg.DataDir)
 	}
-	data, err := load(backup.Into(cfg.DataDir, dir.Cold(), fsm.RestorablePinned(int(cfg.dataMemory()))))
+	data, err := load(backup.Into(cfg.DataDir, dir.Cold(), fsm.RestorablePinned(int(cfg.dataMemory())), catalogKeys()))
 	if err != nil {
 		return done, err
 	}

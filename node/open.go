@@ -69,7 +69,13 @@ func (n *Node) openLinks() (err error) {
 // openFront makes the server for clients.
 func (n *Node) openFront(l listeners) {
 	c := &n.cfg
-	n.catalog = queues.NewCatalog(func() queues.Do { return stateReader{n.replica, n.front, n.catalog, &n.stopping}.open() })
+	state := func() stateReader { return stateReader{n.replica, n.front, n.catalog, &n.stopping} } // the replica opens later
+	n.catalog = queues.NewCatalog(
+		func() queues.Do { return state().open() },
+		func(db, cursor int, found func(key, kind string)) (int, error) {
+			return state().search(db, cursor, found)
+		},
+	)
 	n.front = server.New(server.Options{
 		Backend: n, Passwords: c.files.passwords.accepted(), MaxClients: c.MaxClients,
 		WorkerUsers: c.WorkerUsers, ClientMemory: c.clientMemory(), LargestWrite: n.largestWrite, NearlyFull: n.nearlyFull, Hold: n.hold, Unprotected: c.ProtectedMode == "no",
@@ -118,7 +124,7 @@ func (n *Node) openReplica() (err error) {
 		Tasks: n.tasks, Clock: n.clock, Events: &events{Server: n.front, catalog: n.catalog, external: n.external, users: n.users, actions: n.actions, metrics: n.metrics, log: c.Log, fail: n.fail},
 		Observer: n.auditor, Views: n.views, Compute: c.Host.Compute, Timing: replica.Timing(c.Timing), SkipEntries: c.SkipEntries,
 		SnapshotBytes: c.snapshotBytes(), MaxMemory: maxMemory, QueueLimits: fsm.FormatQueueLimits(fsm.ReadQueueLimits(c.QueueLimits)),
-		KeyLayouts: layouts.All().String(), Memory: c.dataMemory(), DiskFull: n.disk.Full,
+		KeyLayouts: layouts.All().String(), KeyFilter: catalogKeys(), Memory: c.dataMemory(), DiskFull: n.disk.Full,
 	}
 	recovery := membership.Recovery{
 		Token: c.Recover, Dir: n.dir, Peers: n.links.peers, Log: c.Log,

@@ -89,6 +89,35 @@ func TestPagedKeysSurviveAndExpire(t *testing.T) {
 	})
 }
 
+// The catalog finds queues whose keys are on disk, and reads few of the others.
+func TestQueuesAmongPagedKeys(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		c := startPaged(t, 1)
+		m := c.members[0]
+		queues := strings.Repeat("q", pagedName)
+		m.must("EVAL", "for i = 1, 50 do redis.call('RPUSH', ARGV[1] .. i, ARGV[1]) end", 0, queues)
+		m.must("EVAL", "for i = 1, 500 do redis.call('SET', ARGV[1] .. ':' .. i, i) end", 0, queues) // they displace the lists
+		c.save()
+		m.kill()
+		m.start()
+		c.settled()
+		var listing string
+		until(t, "the queues are known", func() bool {
+			listing = fmt.Sprint(m.must("QUEUE", "LIST"))
+			return listing != "[]"
+		})
+		for i := 1; i <= 50; i++ {
+			if !strings.Contains(listing, fmt.Sprint(queues, i, " ")) {
+				t.Errorf("queue %d is not listed", i)
+			}
+		}
+		if reads := m.replica.ColdStats().Reads; reads < 50 || reads > pagedKeys/4 {
+			t.Errorf("the node has read %d records", reads)
+		}
+	})
+}
+
 // The node must not say that the key is missing. It gets the state of another, which has other keys in memory.
 func TestDamagedPage(t *testing.T) {
 	t.Parallel()

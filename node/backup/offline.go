@@ -37,10 +37,10 @@ func In(workDir string) Opener {
 }
 
 // Into returns an Opener that fills the empty store of a node's directory, and fails if more than so many bytes stay in memory.
-func Into(dir string, segments *cold.Store, maxPinned int) Opener {
+func Into(dir string, segments *cold.Store, maxPinned int, filter fsm.KeyFilter) Opener {
 	return func(r io.Reader) (d Data, err error) {
 		if d.Header, err = Read(r); err == nil {
-			d.State, err = offline.OpenIn(r, dir, segments, maxPinned)
+			d.State, err = offline.OpenIn(r, dir, segments, maxPinned, filter)
 		}
 		return d, err
 	}

@@ -41,6 +41,7 @@ type (
 
 	Catalog   = catalog.Catalog
 	ListQuery = catalog.ListQuery
+	Search    = catalog.Search
 
 	Restore      = restore.Restore
 	RestoreCount = restore.Count
@@ -66,7 +67,12 @@ var ErrNotFound, ErrInvalid, ErrUnsupported = message.ErrNotFound, message.ErrIn
 func ParseState(name string) (State, error) { return model.ParseState(name) }
 
 // NewCatalog returns a Catalog. Open returns a connection to the node's own data, without restrictions.
-func NewCatalog(open func() Do) *Catalog { return catalog.New(open) }
+func NewCatalog(open func() Do, search Search) *Catalog { return catalog.New(open, search) }
+
+// CatalogKeys returns the test for the keys that a Search has to find, and a number that changes with its answers.
+func CatalogKeys() (id uint32, wants func(key, kind string) bool) {
+	return catalog.WantsID(), catalog.Wants
+}
 
 // NewPlan counts the jobs of a request, and changes nothing.
 func NewPlan(ctx context.Context, conn Conn, q *Queue, r Request) (*Plan, error) {

@@ -70,7 +70,14 @@ func testSlowScan(s server) {
 			return s.without("QUEUE LIST").conn.Do(context.WithoutCancel(ctx), args...)
 		}
 	}
-	catalog := queues.NewCatalog(func() queues.Do { return scanning(func() { time.Sleep(300 * time.Millisecond) }) })
+	slowSearch := func(db, _ int, found func(key, kind string)) (int, error) {
+		time.Sleep(300 * time.Millisecond)
+		if db == 0 {
+			found("huey.redis.a", "list")
+		}
+		return 0, nil
+	}
+	catalog := queues.NewCatalog(func() queues.Do { return scanning(func() {}) }, slowSearch)
 	for _, options := range [][]string{{"NAME", "a"}, nil} {
 		v, err := catalog.Answer(s.Context(), options, nil)
 		s.check(err)

@@ -13,14 +13,9 @@ type Watcher interface {
 	Replaced()
 }
 
-var watchedKinds = [...]string{
-	keyspace.String: "string", keyspace.Integer: "string", keyspace.Classic: "string", keyspace.List: "list",
-	keyspace.Hash: "hash", keyspace.Set: "set", keyspace.ZSet: "zset", keyspace.Stream: "stream",
-}
-
 func (tx *Tx) tellWatcher(key []byte, kind keyspace.Kind) {
 	if w := tx.st.Watcher; w != nil && tx.DB < keyspace.Databases {
-		w.Wrote(tx.DB, key, watchedKinds[kind])
+		w.Wrote(tx.DB, key, kind.RedisType())
 	}
 }
 

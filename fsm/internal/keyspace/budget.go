@@ -26,6 +26,8 @@ type Evictor struct {
 	// Copied is called within a command each time that changes may have copied a 64th of the memory. Frozen views
 	// keep the originals. It may block, and may be nil.
 	Copied func()
+	// Filter chooses the keys for Keyspace.Search.
+	Filter Filter
 }
 
 const (

@@ -38,6 +38,13 @@ func TypeName(o *Object) string {
 	return "string"
 }
 
+var redisTypes = [...]string{
+	String: "string", Integer: "string", Classic: "string", List: "list", Hash: "hash", Set: "set", ZSet: "zset", Stream: "stream",
+}
+
+// RedisType is TypeName for the kind of an object, except that it counts classic values as strings.
+func (k Kind) RedisType() string { return redisTypes[k] }
+
 // New returns an object with a container, a long string or a classic value.
 func New(k Kind, v any) *Object { return &Object{Kind: k, box: boxed(v)} }
 

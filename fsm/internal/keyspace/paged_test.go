@@ -144,7 +144,25 @@ func answers(t *testing.T, s *Keyspace, seed uint64) []any {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return append(list, sum, m)
+	return append(list, sum, m, searchAll(s))
+}
+
+// searchAll returns the sorted names that a keyspace's Filter chooses.
+func searchAll(s *Keyspace) (names []string) {
+	for cursor, first := 0, true; first || cursor != 0; first = false {
+		var found []Found
+		found, cursor = s.Search(0, cursor)
+		for _, key := range found {
+			names = append(names, key.Name)
+		}
+	}
+	return slices.Sorted(slices.Values(names))
+}
+
+// endsWith returns a Filter for about one name in 1,300.
+func endsWith(digit uint32) Filter {
+	suffix := fmt.Sprint("z", digit)
+	return Filter{ID: digit + 1, Wants: func(name, kind string) bool { return kind == "string" && strings.HasSuffix(name, suffix) }}
 }
 
 // drawBurst returns many writes to the crowd. It does the same to any keyspace that has the same keys.
@@ -192,7 +210,8 @@ func TestPagedModel(t *testing.T) {
 			t.Fatalf("at most %d indexes, and %d bytes of keys that clash", indexes, clashing)
 		}
 		busy.Index, steady.Index = index, index
-		busy.Eviction, store.pinned = Evictor{Store: store, Memory: g.IntN(2) << 19}, g.IntN(3) == 0
+		steady.Eviction.Filter = endsWith(uint32(index / 20 % 3)) // as with another version
+		busy.Eviction, store.pinned = Evictor{Store: store, Memory: g.IntN(2) << 19, Filter: steady.Eviction.Filter}, g.IntN(3) == 0
 		if g.IntN(2) == 0 {
 			p := busy.Save()
 			drawBurst(g)(busy)
@@ -250,7 +269,8 @@ func refersTo(view *View, segment *value.Segment) (found bool) {
 // shard goes to disk in portions of so many keys.
 func results(portion int) (s *Keyspace, store *diskStore, names []string) {
 	s, store, names = new(Empty()), &diskStore{}, crowd()[32:6032]
-	s.Level, s.Eviction = level.Newest, Evictor{Store: store}
+	marker := Filter{ID: 1, Wants: func(name, _ string) bool { return name == names[2000] }}
+	s.Level, s.Eviction = level.Newest, Evictor{Store: store, Filter: marker}
 	for part := range slices.Chunk(names, portion) {
 		for _, name := range part {
 			s.Index++
@@ -286,6 +306,11 @@ func TestPagedTraffic(t *testing.T) {
 	})
 	measure("a snapshot's sums", 0, 0, func() { store.keepOnly(new(s.Freeze())) })
 	measure("a page of SCAN", 0.04, 0, func() { k.Page(new(chargeList), 0, 10) })
+	measure("the search for one key", 0.04, 0, func() {
+		if found := searchAll(s); !slices.Equal(found, names[2000:2001]) {
+			t.Errorf("the search finds %q", found)
+		}
+	})
 	measure("the audit", 1.02, 0, func() { _, _ = new(s.Freeze()).Fingerprint(io.Discard) })
 	measure("compacting a segment of values", 0.15, 0.15, func() {
 		segment := k.Get([]byte(names[3000])).cold().Segment

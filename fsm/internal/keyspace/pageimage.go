@@ -13,7 +13,7 @@ import (
 //
 //	paged    mark { sum(v) } n(v) { segment(8) records(v) bytes(v) } { shard+1(v) index } 0
 //	index    n(v) { run } bytes(v) { entry(4) }
-//	run      n(v) { 0 | 1 stub } n(v) { segment(4) } size(v) written(v) expiring(v) [page(v) deadline(v) name(s)]
+//	run      n(v) { 0 | 1 stub } n(v) { segment(4) } size(v) written(v) without(4) expiring(v) [page(v) deadline(v) name(s)]
 //
 // The mark is the database's number plus pagedMark. Dead entries and runs are left out.
 const pagedMark = 140
@@ -86,6 +86,7 @@ func (r *run) encode(e *value.Encoder) {
 	}
 	e.Uvarint(uint64(r.size))
 	e.Uvarint(r.written)
+	e.Fixed32(r.without)
 	if e.Uvarint(uint64(r.expiring)); r.expiring > 0 {
 		e.Uvarint(uint64(r.headPage))
 		e.Uvarint(uint64(r.head.At))
@@ -198,8 +199,9 @@ func (d *Loader) run(first int) run {
 	for i := range r.segments {
 		r.segments[i] = d.Fixed32()
 	}
-	r.size = d.upTo(maxRun)
+	r.size = int32(d.upTo(maxRun))
 	r.written = d.Uvarint()
+	r.without = d.Fixed32()
 	if r.expiring = int32(d.upTo(maxRun)); r.expiring > 0 {
 		r.headPage = int32(d.upTo(max(len(r.pages)-1, 0)))
 		r.head = &value.Deadline{At: int64(d.Uvarint()), Key: d.String()}

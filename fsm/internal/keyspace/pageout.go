@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/trivetdb/trivet/fsm/value"
+	"github.com/trivetdb/trivet/resp"
 )
 
 // A pageWriter is the part of a packer that writes runs. Its memory is reused from shard to shard.
@@ -35,7 +36,7 @@ func (w *packer) repage(s *Keyspace, k *DB, ps *packs, viewed bool) {
 		w.takeBlocks(s, k, ps)
 	}
 	for x, r := range ps.runs {
-		if (w.garbage || w.pages) && 2*int(r.live) < r.size {
+		if (w.garbage || w.pages) && 2*r.live < r.size {
 			w.takeRun(s, k, x, r)
 		}
 	}
@@ -132,7 +133,8 @@ func (w *packer) writeRun(s *Keyspace, k *DB, keys []leavingKey) pageIndex {
 	var pages []value.Stub
 	var segments []uint32
 	var r record
-	onPage := 0
+	onPage, filter := 0, &s.Eviction.Filter
+	without := filter.ID
 	for _, key := range keys {
 		raw := w.leaving.raw(key.record)
 		if len(w.page)+len(raw) > maxPageBytes || onPage == maxPageRecords {
@@ -145,6 +147,9 @@ func (w *packer) writeRun(s *Keyspace, k *DB, keys []leavingKey) pageIndex {
 		if r.parse(raw); r.cold {
 			segments = append(segments, uint32(r.segment))
 		}
+		if without != 0 && filter.wants(resp.Shared(r.name), r.form.plain()) {
+			without = 0
+		}
 		if r.at == 0 {
 			continue
 		}
@@ -153,7 +158,7 @@ func (w *packer) writeRun(s *Keyspace, k *DB, keys []leavingKey) pageIndex {
 		}
 	}
 	pages = append(pages, w.putPage())
-	made.runPages = &runPages{pages: slices.Clone(pages), segments: distinct(segments), size: len(keys), written: s.Index}
+	made.runPages = &runPages{pages: slices.Clone(pages), segments: distinct(segments), written: s.Index, size: int32(len(keys)), without: without}
 	slices.Sort(x.entries)
 	x.entries = slices.Clone(x.entries)
 	return x

@@ -24,8 +24,9 @@ type run struct {
 type runPages struct {
 	pages    []value.Stub // zero for one that had no live record when it was to be moved
 	segments []uint32     // the low bits of the IDs of those that have the values, so that compaction reads few runs
-	size     int          // how many records were written
-	written  uint64       // the keyspace's index then
+	written  uint64       // the keyspace's index when they were written
+	size     int32        // how many records there were then
+	without  uint32       // the ID of a Filter that chooses none of them, or 0
 }
 
 // A run has at most maxRun records. One with less than minRun would take too much memory for each, so

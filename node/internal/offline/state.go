@@ -29,6 +29,7 @@ type State struct {
 	dir       string
 	borrowed  bool // the directory and the segments are a node's
 	maxPinned int  // bytes; 0 for any number
+	filter    fsm.KeyFilter
 	cold      *cold.Store
 	state     *fsm.State
 	player    *fsm.Player // see play
@@ -53,9 +54,9 @@ func Open(r io.Reader, parent string) (_ *State, err error) {
 }
 
 // OpenIn is Open with a node's directory and its empty store in place of the temporary directory. It and Apply fail if more
-// than so many bytes are pinned.
-func OpenIn(r io.Reader, dir string, segments *cold.Store, maxPinned int) (*State, error) {
-	s := &State{dir: dir, borrowed: true, cold: segments, maxPinned: maxPinned}
+// than so many bytes are pinned. The filter is the node's.
+func OpenIn(r io.Reader, dir string, segments *cold.Store, maxPinned int, filter fsm.KeyFilter) (*State, error) {
+	s := &State{dir: dir, borrowed: true, cold: segments, maxPinned: maxPinned, filter: filter}
 	if err := s.decode(r); err != nil {
 		return nil, err
 	}
@@ -64,7 +65,7 @@ func OpenIn(r io.Reader, dir string, segments *cold.Store, maxPinned int) (*Stat
 
 // decode closes the State if it fails.
 func (s *State) decode(r io.Reader) (err error) {
-	s.state, err = fsm.Eviction{Store: s.cold, Memory: memory, Pin: s.cold.Pin}.DecodeWithin(io.TeeReader(r, syncer{s.cold}), s.maxPinned)
+	s.state, err = fsm.Eviction{Store: s.cold, Memory: memory, Pin: s.cold.Pin, Filter: s.filter}.DecodeWithin(io.TeeReader(r, syncer{s.cold}), s.maxPinned)
 	if errors.Is(err, fsm.ErrTooMuchPinned) {
 		err = WorkError{err}
 	}

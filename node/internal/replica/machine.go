@@ -95,6 +95,7 @@ type machineConfig struct {
 	cold      *cold.Store                                  // nil keeps everything in memory
 	memory    int64                                        // see Config.Memory
 	views     *pressure.Views                              // may be nil
+	filter    fsm.KeyFilter                                // see Config.KeyFilter
 }
 
 func newMachine(cfg machineConfig) *machine {

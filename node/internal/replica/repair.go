@@ -36,10 +36,11 @@ func Replay(cfg Config) (*fsm.Frozen, error) {
 	return scratch.freeze()
 }
 
-// newScratch returns a machine that serves nobody. Of cfg it needs Consensus.Dir, SkipEntries, Memory and Views.
+// newScratch returns a machine that serves nobody. Of cfg it needs Consensus.Dir, SkipEntries, Memory, Views and KeyFilter.
 func newScratch(cfg Config, onFail func(error)) *machine {
 	dir := cfg.Consensus.Dir
 	return newMachine(machineConfig{
 		events: noEvents{onFail}, inProgress: dir.Applying(), skip: cfg.SkipEntries, cold: dir.Cold(), memory: cfg.Memory, views: cfg.Views,
+		filter: cfg.KeyFilter,
 	})
 }

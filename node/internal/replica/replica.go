@@ -39,7 +39,8 @@ type Config struct {
 	KeyLayouts    string // likewise; see layout.Set
 	Memory        int64  // of this node, in bytes; what does not fit into a share of it is evicted
 
-	DiskFull func() bool // whether the disk counts as full; see store.Dir.Full
+	KeyFilter fsm.KeyFilter // chooses the keys for Search
+	DiskFull  func() bool   // whether the disk counts as full; see store.Dir.Full
 }
 
 // Timing says how long clients are held while the cluster cannot answer them; see node.Timing.
@@ -89,7 +90,7 @@ func Open(cfg Config) (*Replica, error) {
 		self: r.origin, clock: cfg.Clock, events: cfg.Events, observer: cfg.Observer, stop: cfg.Tasks.Context().Done(),
 		replayed: replayed, skip: cfg.SkipEntries, inProgress: c.Dir.Applying(),
 		saveLevel: c.Dir.SetLevel, log: c.Log, compute: cfg.Compute,
-		committed: r.inFlight.committed, cold: c.Dir.Cold(), memory: cfg.Memory, views: cfg.Views,
+		committed: r.inFlight.committed, cold: c.Dir.Cold(), memory: cfg.Memory, views: cfg.Views, filter: cfg.KeyFilter,
 	})
 	r.machine.broken = c.Dir.StateDamage() != nil // nothing is applied to it, so nothing may be read
 	budget := newDiskBudget(r.machine, c.Dir, cfg.SnapshotBytes)

@@ -97,7 +97,7 @@ func (m *machine) eviction() fsm.Eviction {
 	if m.cold == nil {
 		return fsm.Eviction{}
 	}
-	return fsm.Eviction{Store: m.cold, Memory: int(m.memory), Pin: m.cold.Pin, Tight: m.evictor.tight.Load, DiskRoom: m.diskRoom, Copied: m.governor.inEntry}
+	return fsm.Eviction{Store: m.cold, Memory: int(m.memory), Pin: m.cold.Pin, Tight: m.evictor.tight.Load, DiskRoom: m.diskRoom, Copied: m.governor.inEntry, Filter: m.filter}
 }
 
 // diskRoom is that of the disk's budget, as last measured.

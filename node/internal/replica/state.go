@@ -75,6 +75,17 @@ func (r *Replica) Peek(q fsm.Request) (resp.Value, error) {
 	return r.machine.read(&q)
 }
 
+// Search is fsm.Search on the state as it is, however far behind.
+func (r *Replica) Search(db, cursor int) (found []fsm.FoundKey, next int, err error) {
+	m := r.machine
+	m.mu.RLockLong()
+	defer m.mu.RUnlockLong()
+	if m.broken {
+		return nil, 0, errBroken
+	}
+	return fsm.Search(m.state, db, cursor)
+}
+
 // Freeze returns a view of the state that later entries do not change. The caller must release it.
 func (r *Replica) Freeze() (*fsm.Frozen, error) { return r.machine.freeze() }
 

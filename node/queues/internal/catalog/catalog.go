@@ -24,11 +24,12 @@ const (
 	askedWork = 500 * time.Millisecond
 )
 
-// A Catalog knows the queues in a node's data, and answers QUEUE LIST. It scans all keys once, and from then on looks
+// A Catalog knows the queues in a node's data, and answers QUEUE LIST. It searches the keys once, and from then on looks
 // only at those that the node reports to it as an fsm.Watcher. Its methods may be called concurrently.
 type Catalog struct {
 	inbox
-	open func() wire.Do
+	open   func() wire.Do
+	search Search
 
 	turn     chan struct{} // held while using what follows
 	index    *index
@@ -39,8 +40,8 @@ type Catalog struct {
 }
 
 // New returns a Catalog. Open returns a connection to the node's own data, without restrictions.
-func New(open func() wire.Do) *Catalog {
-	k := &Catalog{open: open, turn: make(chan struct{}, 1), index: newIndex(), credit: firstWork}
+func New(open func() wire.Do, search Search) *Catalog {
+	k := &Catalog{open: open, search: search, turn: make(chan struct{}, 1), index: newIndex(), credit: firstWork}
 	k.Replaced()
 	return k
 }
@@ -118,7 +119,7 @@ func (k *Catalog) scanFor(d time.Duration) error {
 		return nil
 	}
 	for v, began := k.newVisit(), time.Now(); !k.scan.done() && time.Since(began) < d; {
-		if err := k.scan.step(v); err != nil {
+		if err := k.scan.step(v, k.search); err != nil {
 			return err
 		}
 	}

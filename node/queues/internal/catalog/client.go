@@ -51,7 +51,7 @@ func (f *Client) Scan(c *wire.Client, q Question) (answer, error) {
 			f.index, f.scan, f.failed = newIndex(), scan{}, nil
 		}
 		for v := f.index.visit(c); !f.scan.done() && f.failed == nil; {
-			f.failed = f.scan.step(v)
+			f.failed = f.scan.step(v, nil)
 		}
 		if err := c.Context.Err(); err != nil && f.failed != nil {
 			f.failed, f.next = nil, began

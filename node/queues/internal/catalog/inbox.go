@@ -3,9 +3,7 @@ package catalog
 import (
 	"sync"
 
-	"github.com/trivetdb/trivet/node/queues/internal/libraries"
 	"github.com/trivetdb/trivet/node/queues/internal/libraries/plain"
-	"github.com/trivetdb/trivet/node/queues/internal/wire"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -13,8 +11,6 @@ const (
 	// maxInboxBytes bounds the markers in an inbox, and half of it the other lists and streams.
 	maxInboxBytes = 4 << 20
 	noticeBytes   = 64 // besides the key
-	// maxCatalogKey is the length of the longest key that is listed. A longer one is found by name.
-	maxCatalogKey = 4 << 10
 )
 
 // A notice is a key that a Catalog has to look at. Its kind is a type, Leases, or "" if unknown.
@@ -38,58 +34,9 @@ type mail struct {
 	lostPlain  bool // plain lists and streams may be missing
 }
 
-// A markerIndex has the markers of all libraries for one type, by the last byte of the keys that they may match. Most
-// writes look at one.
-type markerIndex [256][]wire.Pattern
-
-func markersOf(kind string) *markerIndex {
-	var index markerIndex
-	for _, l := range libraries.Known {
-		for _, p := range l.Markers {
-			for b := range index {
-				if p.Kind == kind && (p.Suffix == "" || int(p.Suffix[len(p.Suffix)-1]) == b) {
-					index[b] = append(index[b], p)
-				}
-			}
-		}
-	}
-	return &index
-}
-
-func (x *markerIndex) matches(key string) bool {
-	var last byte
-	if key != "" {
-		last = key[len(key)-1]
-	}
-	for i := range x[last] {
-		if x[last][i].Matches(key) {
-			return true
-		}
-	}
-	return false
-}
-
-var (
-	stringMarkers, hashMarkers, setMarkers  = markersOf("string"), markersOf("hash"), markersOf("set")
-	listMarkers, zsetMarkers, streamMarkers = markersOf("list"), markersOf("zset"), markersOf("stream")
-)
-
 // Wrote implements fsm.Watcher.
 func (b *inbox) Wrote(db int, key []byte, kind string) {
-	markers, plain := stringMarkers, false
-	switch kind {
-	case "hash":
-		markers = hashMarkers
-	case "set":
-		markers = setMarkers
-	case "zset":
-		markers = zsetMarkers
-	case "list":
-		markers, plain = listMarkers, true
-	case "stream":
-		markers, plain = streamMarkers, true
-	}
-	if marker := markers.matches(resp.Shared(key)); marker || plain {
+	if marker, plain := classify(resp.Shared(key), kind); marker || plain {
 		b.add(db, key, kind, marker)
 	}
 }

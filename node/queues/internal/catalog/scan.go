@@ -1,11 +1,18 @@
 package catalog
 
 import (
+	"cmp"
+	"strconv"
+
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/queues/internal/libraries/plain"
 	"github.com/trivetdb/trivet/node/queues/internal/model"
 	"github.com/trivetdb/trivet/node/queues/internal/wire"
 )
+
+// A Search is a node's quicker way than SCAN to the keys for which [Wants] is true. It calls found with those in a part of
+// a database, and with their types. The first cursor is 0, and so is next after the last part.
+type Search func(db, cursor int, found func(key, kind string)) (next int, err error)
 
 // passes are the kinds of keys that a scan looks for in each database. Libraries come first, since they own lists.
 var passes = [...]string{"", plain.Leases, "list", "stream"}
@@ -19,13 +26,14 @@ type scan struct {
 
 func (s *scan) done() bool { return s.db == wire.MaxDatabases }
 
-// step reads a page. It can be repeated after an error.
-func (s *scan) step(v *visit) error {
-	kind, count := passes[s.pass], 1000>>s.halved
-	args := []any{"SCAN", "0", "COUNT", count}
-	if s.cursor != "" {
-		args[1] = s.cursor
+// step reads a page. It can be repeated after an error. Search is nil for a client.
+func (s *scan) step(v *visit, search Search) error {
+	kind := passes[s.pass]
+	if search != nil && kind != plain.Leases {
+		return s.searchPage(v, search)
 	}
+	count := 1000 >> s.halved
+	args := []any{"SCAN", cmp.Or(s.cursor, "0"), "COUNT", count}
 	if kind == plain.Leases {
 		args = append([]any{"QUEUE"}, args...)
 	} else if kind != "" {
@@ -45,6 +53,26 @@ func (s *scan) step(v *visit) error {
 		return err
 	}
 	next, keys := wire.Page(reply)
+	return s.finishPage(v, keys, next)
+}
+
+func (s *scan) searchPage(v *visit, search Search) error {
+	var keys []string
+	cursor, _ := strconv.Atoi(s.cursor) // 0 for ""
+	next, err := search(s.db, cursor, func(key, kind string) {
+		if passes[s.pass] == "" || passes[s.pass] == kind {
+			keys = append(keys, key)
+		}
+	})
+	if err != nil {
+		return err
+	}
+	return s.finishPage(v, keys, strconv.Itoa(next))
+}
+
+// finishPage adds the queues that the keys of a page stand for, and moves on to a cursor.
+func (s *scan) finishPage(v *visit, keys []string, next string) error {
+	kind := passes[s.pass]
 	for _, key := range keys {
 		switch {
 		case len(key) > maxCatalogKey:
