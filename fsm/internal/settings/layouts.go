@@ -18,7 +18,8 @@ type layouts struct {
 
 func readLayouts(text string) layouts {
 	set := layout.Parse(text)
-	return layouts{set.Queues, keyspace.JobKeys{ID: "=" + text, HoldsJob: set.HoldsJob, IsLock: set.IsLock}}
+	jobKeys := layout.Set{Jobs: set.Jobs, Locks: set.Locks} // another ID makes each node visit all keys
+	return layouts{set.Queues, keyspace.JobKeys{ID: jobKeys.String(), HoldsJob: set.HoldsJob, IsLock: set.IsLock}}
 }
 
 // LayoutsOf returns the layouts of queues.
