@@ -8,6 +8,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/trivetdb/trivet/fsm/internal/exec"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/value"
 )
 
@@ -58,13 +59,24 @@ func (f *Frozen) encode(e *value.Encoder) (err error) {
 	return e.Finish()
 }
 
-// Fingerprint returns a hash of all that Encode writes, in a fraction of the time if there are many keys. It copies
+// A Part is one of up to MaxParts equal shares of the keys. The zero value is all keys.
+type Part = keyspace.Part
+
+// MaxParts is the most parts that the keys can be divided into.
+const MaxParts = keyspace.MaxParts
+
+// Fingerprint returns a hash of all that Encode writes, in a fraction of the time if there are many keys. Of the keys
+// outside a part it covers only the number and the size, and the view lacks them afterwards. It copies
 // bytes to w in proportion to its work, so that w can slow it down or end it.
-func (f *Frozen) Fingerprint(w io.Writer) (_ uint64, err error) {
+func (f *Frozen) Fingerprint(w io.Writer, p Part) (_ uint64, err error) {
 	defer catchStorageFault(&err)
+	f.keys.Narrow(p)
 	keys, err := f.keys.Fingerprint(w)
 	if err != nil {
 		return 0, err
+	}
+	if !p.Whole() {
+		keys += uint64(f.Keys())<<32 + uint64(f.keys.Bytes())
 	}
 	hash := xxhash.New()
 	e := value.NewEncoder(io.MultiWriter(hash, w))

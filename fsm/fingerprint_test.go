@@ -15,7 +15,7 @@ import (
 
 func fingerprint(t *testing.T, f *fsm.Frozen) uint64 {
 	t.Helper()
-	sum, err := f.Fingerprint(io.Discard)
+	sum, err := f.Fingerprint(io.Discard, fsm.Part{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -113,8 +113,60 @@ func testFingerprintOrder(t *testing.T, level uint64, mayGoBack int) {
 		t.Errorf("%d reads, of which %d go back; %x for %x", store.reads, ordered.back, got, want)
 	}
 	store.reads = 0
-	if _, err := m.State.Freeze().Fingerprint(failingWriter{}); !errors.Is(err, io.ErrClosedPipe) || store.reads > len(store.apart)/20 {
+	if _, err := m.State.Freeze().Fingerprint(failingWriter{}, fsm.Part{}); !errors.Is(err, io.ErrClosedPipe) || store.reads > len(store.apart)/20 {
 		t.Errorf("a cancelled fingerprint reads %d records: %v", store.reads, err)
+	}
+}
+
+// Each value is in exactly one part, and a part reads only its share of the disk.
+func TestFingerprintOfParts(t *testing.T) {
+	t.Parallel()
+	const keys, parts = 20_000, 8
+	m := fsmtest.New(t)
+	state, store := evicting(fsm.NewestLevel, 0)
+	m.State, m.Checks = state, false
+	for i := 0; i < keys; i += 1000 {
+		words := []string{"MSET"}
+		for n := range 1000 {
+			words = append(words, fmt.Sprint(i+n), payloadOf(i+n, 200))
+		}
+		m.Do(1, words...)
+	}
+	finish(m.State, m.State.NewPass(true, nil))
+	store.reads = 0
+	fingerprint(t, m.State.Freeze())
+	all := store.reads
+	sums := func() (list [parts]uint64) {
+		for i := range list {
+			var err error
+			store.reads = 0
+			list[i], err = m.State.Freeze().Fingerprint(io.Discard, fsm.Part{Number: i, Of: parts})
+			if err != nil || store.reads > all/parts*5/4 {
+				t.Fatalf("part %d reads %d of %d records: %v", i, store.reads, all, err)
+			}
+		}
+		return list
+	}
+	want, r := sums(), random.New(t)
+	var stubs []value.Stub
+	m.State.Freeze().EachStub(func(s value.Stub) {
+		if !store.apart[s] {
+			stubs = append(stubs, s)
+		}
+	})
+	for range 20 {
+		s := stubs[r.IntN(len(stubs))]
+		b, differ := &store.records[s.Segment][s.Offset][r.IntN(int(s.Size))], 0
+		*b ^= 1
+		for i, sum := range sums() {
+			if sum != want[i] {
+				differ++
+			}
+		}
+		*b ^= 1
+		if differ != 1 {
+			t.Errorf("a changed byte shows in %d parts", differ)
+		}
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 // The features that code outside the state machine asks for.
 var (
 	FeatureFingerprints   = level.Fingerprints
+	FeaturePartialDigests = level.PartialDigests
 	FeatureBounds         = level.Bounds
 	FeatureLargeWrites    = level.LargeWrites
 	FeatureTrackedPops    = level.TrackedPops

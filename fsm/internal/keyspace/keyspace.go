@@ -166,6 +166,27 @@ func (f *View) Keyspace() Keyspace {
 	return Keyspace{Index: f.Index, Level: f.level, JobKeys: f.jobKeys, DBs: f.DBs, Tombstones: f.tombstones, Eviction: Evictor{Memory: f.memory}}
 }
 
+// A Part is one of several equal ranges of the keys' hashes. The zero value is all keys.
+type Part struct{ Number, Of int }
+
+// MaxParts is the most parts that the keys can be divided into.
+const MaxParts = shards / groupSize
+
+// Whole reports whether the part is all keys.
+func (p Part) Whole() bool { return p.Of <= 1 }
+
+// Narrow lets go of the keys outside a part. The view's counts and sums stay those of all keys.
+func (f *View) Narrow(p Part) {
+	for db := range f.DBs {
+		groups := f.DBs[db].shards
+		for g := range groups {
+			if !p.Whole() && g*p.Of/MaxParts != p.Number {
+				groups[g] = nil
+			}
+		}
+	}
+}
+
 // Release lets go of the keys and of their cold data, even if the view itself stays reachable.
 func (f *View) Release() {
 	for db := range f.DBs {

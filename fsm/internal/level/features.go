@@ -106,4 +106,6 @@ var (
 	ManyScripts   = since(6, writes, "SCRIPT LOAD takes four times as many scripts.")
 	OwnUsers      = since(6, writes, "A restore or a link takes users only if it is asked to, and never turns off the configured password or protected mode.")
 	PagedKeys     = since(6, writes, "Keys move to disk too, so one whose value is short or may be on disk counts 10 bytes toward the pinned limit.")
+
+	PartialDigests = since(6, nodes, "With over a million keys, each round of the audit compares a part of them.")
 )

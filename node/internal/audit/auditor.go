@@ -23,13 +23,15 @@ type Auditor struct {
 	ledger    *ledger
 	digester  *digester
 	planner   planner
+	rotation  rotation
 	releases  releases
 	convicted chan struct{} // wakes avoidLeading
 	damaged   bool          // the node has started without its state
 
 	diverged atomic.Bool
 	disputed atomic.Bool
-	verified atomic.Uint64 // the last copy of the state that went through a round of digests
+	sampled  atomic.Uint64 // the last copy of the state that went through a round of digests
+	verified atomic.Uint64 // likewise through one over all keys
 	decided  atomic.Uint64 // the last round whose inquiry had its result
 	agreed   atomic.Int64  // Unix seconds of the last digest that a majority shared
 	evidence atomic.Int64  // Unix seconds of the evidence on disk
@@ -51,8 +53,10 @@ type Auditor struct {
 // Serve is called.
 func New(cfg Config) (*Auditor, error) {
 	cfg.Period, cfg.Interval = cmp.Or(cfg.Period, time.Second), cmp.Or(cfg.Interval, time.Minute)
+	cfg.PartKeys = cmp.Or(cfg.PartKeys, defaultPartKeys)
 	a := &Auditor{cfg: cfg, ledger: &ledger{}, turn: task.NewMutex(), convicted: make(chan struct{}, 1), lastDone: map[string]time.Time{}}
 	a.digester = newDigester(a.ledger, cfg.Views)
+	a.rotation.startAnywhere()
 	a.noteEvidence()
 	if damage := cfg.Store.StateDamage(); damage != nil {
 		a.quarantineDamaged(damage)
@@ -172,10 +176,10 @@ func (a *Auditor) step(ctx context.Context, routine bool) {
 	}
 }
 
-// unverified reports whether this copy of the state has yet to go through a round of digests.
-func (a *Auditor) unverified() bool {
+// isPresentCopy reports whether a field such as verified names the present copy of the state.
+func (a *Auditor) isPresentCopy(field *atomic.Uint64) bool {
 	now, _ := a.ledger.now()
-	return a.verified.Load() != now.copy
+	return field.Load() == now.copy
 }
 
 func (a *Auditor) leads() bool { return a.cfg.Cluster.Leader() == a.cfg.Self }

@@ -79,14 +79,14 @@ func TestIdleCost(t *testing.T) {
 			t.Errorf("%d calls", calls)
 		}
 		time.Sleep(10 * time.Minute)
-		if rounds := locked(c, func() int { return c.nodes["b"].freezes }); rounds < 10 || rounds > 13 {
+		if rounds := locked(c, func() int { return len(c.plans["b"]) }); rounds < 10 || rounds > 13 {
 			t.Errorf("%d rounds in 11 minutes", rounds)
 		}
 	})
 	inCluster(t, "a", func(c *cluster) {
 		time.Sleep(time.Hour)
-		if rounds := locked(c, func() int { return c.nodes["a"].freezes }); rounds > 0 {
-			t.Errorf("%d rounds", rounds)
+		if _, some := c.node("a").auditor.digester.newest(); some {
+			t.Error("there was a round")
 		}
 	})
 }

@@ -3,6 +3,7 @@ package audit
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -32,9 +33,11 @@ type cluster struct {
 	snapshot  []byte // what a new member starts from; nil for the beginning of the log
 	ids       int
 	calls     int
-	replaced  []string // names, in order
+	plans     map[string][]plan // that were sent to each node
+	replaced  []string          // names, in order
 	minVoters int
 	delay     time.Duration // of each request
+	partKeys  int           // for the Auditors that start from now on
 	running   sync.WaitGroup
 }
 
@@ -55,7 +58,6 @@ type node struct {
 	lagging     bool // applies nothing
 	skip        uint64
 	quarantined bool
-	freezes     int
 	verdict     []byte
 	discarded   bool
 	evidence    []byte
@@ -66,7 +68,7 @@ type node struct {
 // inCluster runs a test on virtual time, with a voter for each letter of names. The first leads.
 func inCluster(t *testing.T, names string, test func(*cluster)) {
 	synctest.Test(t, func(t *testing.T) {
-		c := &cluster{t: t, nodes: map[string]*node{}, leader: names[:1], minVoters: len(names)}
+		c := &cluster{t: t, nodes: map[string]*node{}, plans: map[string][]plan{}, leader: names[:1], minVoters: len(names)}
 		defer c.close()
 		c.do(func() {
 			for _, name := range strings.Split(names, "") {
@@ -123,7 +125,7 @@ func (c *cluster) add(name string) *node {
 // start gives a node a new Auditor, as a new process has.
 func (c *cluster) start(n *node) {
 	c.do(func() { n.stop(); n.quarantined = false })
-	a, err := New(Config{Self: n.id, Cluster: n, Replica: n, Store: n, Log: slog.New(slog.NewTextHandler(c.t.Output(), nil)).With("node", n.id)})
+	a, err := New(Config{Self: n.id, Cluster: n, Replica: n, Store: n, PartKeys: locked(c, func() int { return c.partKeys }), Log: slog.New(slog.NewTextHandler(c.t.Output(), nil)).With("node", n.id)})
 	if err != nil {
 		c.t.Error(err)
 		return
@@ -295,7 +297,7 @@ func (n *node) Leader() string {
 	})
 }
 
-func (n *node) Call(ctx context.Context, to peer.Member, request []byte) ([]byte, error) {
+func (n *node) Call(ctx context.Context, to peer.Member, body []byte) ([]byte, error) {
 	if task.Sleep(ctx, locked(n.c, func() time.Duration { return n.c.delay })) != nil {
 		return nil, ctx.Err()
 	}
@@ -303,6 +305,9 @@ func (n *node) Call(ctx context.Context, to peer.Member, request []byte) ([]byte
 	var old bool
 	n.c.do(func() {
 		n.c.calls++
+		if q := new(request); json.Unmarshal(body, q) == nil && q.Plan != nil {
+			n.c.plans[to.Addr] = append(n.c.plans[to.Addr], *q.Plan)
+		}
 		if other := n.c.nodes[to.Addr]; other != nil && !other.cut && !n.cut {
 			a, old = other.auditor, other.old
 		}
@@ -314,7 +319,7 @@ func (n *node) Call(ctx context.Context, to peer.Member, request []byte) ([]byte
 		<-ctx.Done()
 		return nil, ctx.Err()
 	}
-	return a.Serve(ctx, request)
+	return a.Serve(ctx, body)
 }
 
 func (n *node) Lead(context.Context) error {
@@ -364,7 +369,7 @@ func (n *node) Remove(_ context.Context, id string) error {
 	})
 }
 
-func (n *node) Locked(f func(*fsm.State)) { n.c.do(func() { n.freezes++; f(n.state) }) }
+func (n *node) Locked(f func(*fsm.State)) { n.c.do(func() { f(n.state) }) }
 
 func (n *node) Quarantine(on bool) { n.c.do(func() { n.quarantined = on }) }
 

@@ -66,7 +66,7 @@ func (a *Auditor) compareDigest() {
 		return
 	}
 	a.judged = d.plan.Round
-	if d.index >= a.doubt {
+	if d.index >= a.doubt && d.plan.Part.Whole() {
 		a.doubt = 0
 	}
 	if d.plan.Keep != "" {
@@ -120,8 +120,11 @@ func (a *Auditor) settle(q *inquiry, over bool) bool {
 		return false
 	}
 	if q.isDigest() {
-		a.verified.Store(q.mark.copy)
+		a.sampled.Store(q.mark.copy)
 		a.decided.Store(q.plan.Round)
+	}
+	if q.isDigest() && q.plan.Part.Whole() {
+		a.verified.Store(q.mark.copy)
 	}
 	return true
 }
@@ -135,8 +138,8 @@ func (a *Auditor) confirm(q *inquiry, others []string) {
 		return
 	}
 	a.agreed.Store(time.Now().Unix())
-	if q.span.To < a.doubt {
-		return // the digest is older than the difference
+	if q.span.To < a.doubt || !q.plan.Part.Whole() {
+		return // the digest is older than the difference, or may have missed it
 	}
 	disputed := a.disputed.Swap(false)
 	if disputed || q.plan.Keep != "" {

@@ -21,6 +21,7 @@ type Config struct {
 
 	Period   time.Duration // between comparisons of checksums; default 1 s
 	Interval time.Duration // the least time between routine digests, and after a cancelled one; default 1 min
+	PartKeys int           // how many keys a routine digest covers at most; default about a million
 }
 
 // Cluster is the Auditor's view of the other nodes. Its methods may be called concurrently.

@@ -25,9 +25,11 @@ type plan struct {
 	// Keep is the ID of the member whose copy an operator chose, or "". In such a round its
 	// digest counts instead of the majority's.
 	Keep string `json:",omitempty"`
+	// Part is the keys that the digest covers.
+	Part fsm.Part `json:",omitzero"`
 }
 
-// A digest is the hash of a whole state.
+// A digest is the hash of a state.
 type digest struct {
 	plan  plan
 	index uint64 // of the state, which is past the plan's if that entry was raft's own
@@ -37,7 +39,7 @@ type digest struct {
 	stale uint64        // fsm.State.Changes from which on much has changed since
 }
 
-// staleShare is the part of the keys that counts as much.
+// staleShare is the share of a digest's keys that counts as much.
 const staleShare = 8
 
 // A round is a plan that this node has accepted and not yet carried out.
@@ -187,11 +189,11 @@ func (d *digester) hash(ctx context.Context, r round) {
 		var fingerprint uint64
 		sum = func() uint64 { return fingerprint }
 		encode = func(w io.Writer) (err error) {
-			fingerprint, err = r.frozen.Fingerprint(w)
+			fingerprint, err = r.frozen.Fingerprint(w, r.plan.Part)
 			return err
 		}
 	}
-	keys := r.frozen.Keys()
+	keys := r.frozen.Keys() / max(r.plan.Part.Of, 1)
 	err := d.views.Stream(pressure.Digest, w, encode, r.frozen.Release)
 	d.mu.Lock()
 	defer d.mu.Unlock()

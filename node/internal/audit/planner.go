@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/internal/peer"
 )
 
@@ -26,9 +27,10 @@ const (
 )
 
 // A planner decides when the leader starts a round of digests, and at which index. Except for
-// wanted, its fields belong to the Auditor's turn.
+// the first two, its fields belong to the Auditor's turn.
 type planner struct {
-	wanted atomic.Bool // a member has asked for a round
+	wanted   atomic.Bool // a member has asked for a round
+	vouching atomic.Bool // a release waits for this node's copy to go through a round over all keys
 
 	keep     bool          // the present round, and its retries, carry out an operator's choice
 	misses   int           // rounds in a row that a member missed
@@ -85,16 +87,21 @@ func (a *Auditor) arrangeRound(ctx context.Context) {
 		running = true // it has finished during this step
 	}
 	free := (!running || stuck) && a.onDigest == nil && !a.digester.failedWithin(a.cfg.Interval)
-	needs := a.doubt != 0 || a.unverified()
+	if leader != a.cfg.Self || a.isPresentCopy(&a.verified) {
+		p.vouching.Store(false)
+	}
+	// Only a digest of all keys shows that two copies are equal.
+	needs := a.doubt != 0 || p.vouching.Load() || !a.isPresentCopy(&a.sampled)
+	whole := a.doubt != 0 || p.vouching.Load() || a.disputed.Load()
 	if leader != a.cfg.Self {
 		p.keep, p.misses = false, 0
-		if free && needs {
-			a.poll(ctx, callTime, a.peers(func(m peer.Member) bool { return m.ID == leader }), same(request{Want: true}))
+		if free && (needs || whole) {
+			a.poll(ctx, callTime, a.peers(func(m peer.Member) bool { return m.ID == leader }), same(request{Want: needs, Whole: whole}))
 		}
 		return
 	}
-	if free && needs {
-		p.wanted.Store(true)
+	if free {
+		a.wish(needs, whole)
 	}
 	switch {
 	case p.misses > 0, stuck, waits && p.rate == 0: // the last plan has failed
@@ -105,16 +112,34 @@ func (a *Auditor) arrangeRound(ctx context.Context) {
 	}
 }
 
+// wish notes that a member wants the next round to begin soon, or to cover all keys.
+func (a *Auditor) wish(soon, whole bool) {
+	if whole { // first, so that the round which is wanted sees it
+		a.rotation.whole.Store(true)
+	}
+	if soon {
+		a.planner.wanted.Store(true)
+	}
+}
+
 // startRound sends a new plan to all members, this one included.
 func (a *Auditor) startRound(ctx context.Context, peers []peer.Member) {
 	p := &a.planner
 	p.wanted.Store(false)
 	next := p.next(a.cfg.Self)
+	if !p.keep {
+		a.cfg.Replica.Locked(func(s *fsm.State) {
+			if fsm.FeaturePartialDigests.On(s.Level()) { // an older version would hash all keys
+				next.Part = a.rotation.next(s.Keys(), a.cfg.PartKeys)
+			}
+		})
+	}
 	missed := !a.accept(next) ||
 		slices.ContainsFunc(a.poll(ctx, callTime, peers, same(request{Plan: &next})), func(r answer) bool { return r.Missed })
 	if missed && p.misses < maxMisses {
 		p.misses++
 	} else {
 		p.misses = 0
+		a.rotation.advance(next.Part)
 	}
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // A request goes from one Auditor to another as JSON, so its field names are the protocol
-// between versions. Exactly one of the fields after Basis is set.
+// between versions. Exactly one of the fields after Basis is set, except that Want and Whole may both be.
 type request struct {
 	From  string
 	To    string // another node may have taken over the address
@@ -22,6 +22,7 @@ type request struct {
 	Round   uint64  `json:",omitempty"` // send your digest of that round
 	Plan    *plan   `json:",omitempty"` // from the leader: take part in a round
 	Want    bool    `json:",omitempty"` // to the leader: plan a round soon
+	Whole   bool    `json:",omitempty"` // to the leader: have the next round cover all keys
 	Release bool    `json:",omitempty"` // to the leader: remove me, so that I can discard my data
 	Repair  *uint64 `json:",omitempty"` // to the leader: my state is damaged, so send me a snapshot at this index or later
 	Keep    bool    `json:",omitempty"` // an operator chose your copy
@@ -68,8 +69,8 @@ func (a *Auditor) answer(ctx context.Context, q request) answer {
 		return outcome(a.release(ctx, q.From))
 	case q.Repair != nil:
 		return outcome(a.reseed(q.From, *q.Repair))
-	case q.Want:
-		a.planner.wanted.Store(true)
+	case q.Want, q.Whole:
+		a.wish(q.Want, q.Whole)
 	case q.Plan != nil:
 		return answer{Missed: !a.accept(*q.Plan)}
 	case q.Round != 0:

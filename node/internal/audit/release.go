@@ -68,7 +68,8 @@ func (a *Auditor) mayRelease(id string) error {
 	switch {
 	case a.Diverged() || a.disputed.Load():
 		return errOwnCopy
-	case a.unverified():
+	case !a.isPresentCopy(&a.verified):
+		a.planner.vouching.Store(true)
 		return errors.New("the leader has not compared its own copy yet")
 	case !hasMember(voters, id):
 		return nil
