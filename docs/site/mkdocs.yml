@@ -52,6 +52,7 @@ nav:
   - Evaluate:
       - docs/reliability.md
       - docs/performance.md
+      - docs/library-results.md
       - docs/sizing.md
       - docs/versions.md
   - Operate:
