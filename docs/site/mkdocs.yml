@@ -57,6 +57,7 @@ nav:
       - docs/versions.md
   - Operate:
       - docs/operating.md
+      - docs/troubleshooting.md
       - docs/upgrading.md
       - docs/backup.md
       - docs/standby.md
