@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -77,8 +78,41 @@ func TestExamples(t *testing.T) {
 	}
 }
 
+// TestExamplesOfReadme runs the README's job, kills the leader, and runs it again.
+func TestExamplesOfReadme(t *testing.T) {
+	nodes, tools, dir := cluster.Start(t, 3), huey.install(t, url), t.TempDir()
+	leader := nodes.Settled()
+	var ports []string
+	for i, node := range nodes.Nodes {
+		_, port, _ := net.SplitHostPort(node.Redis)
+		ports = append(ports, strconv.Itoa(6379+i), port)
+	}
+	// Not example, which would take the function's indentation for a margin.
+	code := strings.NewReplacer(ports...).Replace(excerpt(t, "README.md", "(?s)```python\n(.*?)```"))
+	if err := os.WriteFile(filepath.Join(dir, "jobs.py"), []byte(code), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	env := append(tools.env, "PYTHONPATH="+dir)
+	start(t, dir, "worker", env, []string{tools.bin("huey_consumer"), excerpt(t, "README.md", `huey_consumer (\S+) &`)})
+	job := []string{tools.bin("python"), "-c", "def print(sum): assert sum == 5, sum\n" + excerpt(t, "README.md", `python -c '(.*)'`)}
+	succeed(t, env, job)
+	leader.Kill()
+	nodes.Leader()
+	succeed(t, env, job)
+}
+
 // example returns code from a page, without the margin: its indentation, or the library's name.
 func example(t *testing.T, page, pattern string) string {
+	t.Helper()
+	margin := `(?m)^ {4}`
+	if page == notes {
+		margin = `(?m)^.{12}`
+	}
+	return regexp.MustCompile(margin).ReplaceAllString(excerpt(t, page, pattern), "")
+}
+
+// excerpt returns what the group of a pattern matches in a page.
+func excerpt(t *testing.T, page, pattern string) string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join("../..", page))
 	if err != nil {
@@ -88,11 +122,7 @@ func example(t *testing.T, page, pattern string) string {
 	if found == nil {
 		t.Fatalf("%s has nothing like %s", page, pattern)
 	}
-	margin := `(?m)^ {4}`
-	if page == notes {
-		margin = `(?m)^.{12}`
-	}
-	return regexp.MustCompile(margin).ReplaceAllString(string(found[1]), "")
+	return string(found[1])
 }
 
 // succeed runs a program to its end.
