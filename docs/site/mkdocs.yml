@@ -52,10 +52,12 @@ nav:
   - Evaluate:
       - docs/reliability.md
       - docs/performance.md
+      - docs/library-results.md
       - docs/sizing.md
       - docs/versions.md
   - Operate:
       - docs/operating.md
+      - docs/troubleshooting.md
       - docs/upgrading.md
       - docs/backup.md
       - docs/standby.md
