@@ -147,7 +147,9 @@ func noLeader(s server.ClusterStatus) error {
 	if alive > voters/2 {
 		return errors.New("there is no leader, although most voters answer. If that lasts, check that they can reach each other, and that none runs on an outdated data directory")
 	}
-	return fmt.Errorf("there is no leader: start the voters that do not answer; a majority of them elects one. If a majority is lost for good, %s", recovery)
+	return fmt.Errorf("there is no leader: start the voters that do not answer; a majority of them elects one. "+
+		"If they are running, ask one of them for its status, since only this node may be cut off or have the wrong peer secret. "+
+		"If a majority is lost for good, %s", recovery)
 }
 
 // noAnswer says what to do about a member that does not answer. Only a leader can remove it.
