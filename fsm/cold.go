@@ -65,6 +65,9 @@ func (s *State) NewPass(snapshot bool, sparse func(*value.Segment) bool) *Pass {
 // NewYieldingPass returns a pass that makes room for a read that has ended with Crowded.
 func (s *State) NewYieldingPass() *Pass { return s.store.Keys.NewYieldingPass() }
 
+// NewDefragmentingPass returns a pass that closes the gaps which scattered deletions have left in the heap.
+func NewDefragmentingPass() *Pass { return keyspace.NewDefragmentingPass() }
+
 // NewStoringPass returns a pass that stores new blocks of keys, so that an image can refer to them.
 func (s *State) NewStoringPass() *Pass { return s.store.Keys.NewStoringPass() }
 

@@ -193,6 +193,9 @@ func (r *replicas) disturb() {
 	if r.pass == nil || r.small.Evict(r.pass, 1<<r.rand.IntN(14)) {
 		third := r.rand.Uint64N(3)
 		r.pass = r.small.NewPass(false, func(s *value.Segment) bool { return s.ID%3 == third })
+		if r.rand.IntN(4) == 0 {
+			r.pass = fsm.NewDefragmentingPass()
+		}
 	}
 
 	s := r.disturbed

@@ -222,7 +222,7 @@ func (d *Dict[V]) Remove(key string) bool {
 		return false
 	}
 	d.count(e, -1)
-	d.root = d.root.remove(d.epoch, HashBits, hash, ranked{member: key}, gather)
+	d.root = d.root.remove(d.epoch, HashBits, hash, ranked{member: key})
 	d.note(d)
 	return true
 }

@@ -143,14 +143,19 @@ func (z *SortedSet) spillMember(w *Spiller, it ranked) ranked {
 		cold.cold = w.putString(it.member, HashOf(it.member))
 		z.cold += movable(len(it.member))
 	}
+	z.repoint(it, cold)
+	return cold
+}
+
+// repoint has the entry of an item in scores refer to another copy of its member.
+func (z *SortedSet) repoint(it, to ranked) {
 	z.scores = z.scores.own(z.epoch)
-	entries := z.scores.ownLeaf(cold.cold.hash).entries
+	entries := z.scores.ownLeaf(to.hash()).entries
 	for i := range entries {
 		if e := &entries[i]; e.cold == it.cold && e.Key == it.member {
-			e.Key, e.cold = "", cold.cold
+			e.Key, e.cold = to.member, to.cold
 		}
 	}
-	return cold
 }
 
 func (z *SortedSet) eachStub(f func(Stub)) {

@@ -137,7 +137,7 @@ func (z *SortedSet) Remove(it Item) {
 		return
 	}
 	z.count(z.order.remove(ranked{score: it.Score, member: it.Member}, z.epoch), -1)
-	z.scores = z.scores.remove(z.epoch, HashBits, HashOf(it.Member), ranked{member: it.Member}, nil)
+	z.scores = z.scores.remove(z.epoch, HashBits, HashOf(it.Member), ranked{member: it.Member})
 	z.note(z)
 }
 
@@ -157,7 +157,7 @@ func (z *SortedSet) RemoveRanks(from, to int) {
 		for rank := to - 1; rank >= from; rank-- {
 			it := z.order.removeAt(rank, z.epoch)
 			z.count(it, -1)
-			z.scores = z.scores.remove(z.epoch, HashBits, it.hash(), it, nil)
+			z.scores = z.scores.remove(z.epoch, HashBits, it.hash(), it)
 			z.note(z)
 		}
 		return

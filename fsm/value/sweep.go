@@ -21,7 +21,7 @@ func (z *SortedSet) sweep(from, to int) {
 	for i, s := range items {
 		it := z.order.at(s.rank())
 		z.count(it, -1)
-		z.scores = z.scores.remove(z.epoch, HashBits, it.hash(), it, nil)
+		z.scores = z.scores.remove(z.epoch, HashBits, it.hash(), it)
 		z.trail.sweeping = items[:i+1]
 		z.note(z)
 	}

@@ -3,7 +3,6 @@ package value
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/cespare/xxhash/v2"
 )
@@ -189,9 +188,8 @@ func (t *trie[V]) placeOf(hash uint64, key ranked) int {
 	return i
 }
 
-// remove returns the node without the key, which must be there. Shrunk is called with the entries of a leaf that has
-// just been copied because most of them are gone. It may be nil.
-func (t *trie[V]) remove(epoch uint64, shift int, hash uint64, key ranked, shrunk func([]Entry[V])) *trie[V] {
+// remove returns the node without the key, which must be there.
+func (t *trie[V]) remove(epoch uint64, shift int, hash uint64, key ranked) *trie[V] {
 	t = t.own(epoch)
 	t.n--
 	if t.crowd != nil {
@@ -201,15 +199,12 @@ func (t *trie[V]) remove(epoch uint64, shift int, hash uint64, key ranked, shrun
 		return t
 	}
 	if t.kids == nil {
-		before := cap(t.entries)
-		t.entries = without(t.entries, t.placeOf(hash, key))
-		if shrunk != nil && cap(t.entries) < before {
-			shrunk(t.entries)
-		}
+		i := t.placeOf(hash, key)
+		t.entries = without(t.entries, i)
 		return t
 	}
 	child := &t.kids[kid(hash, shift)]
-	*child = (*child).remove(epoch, shift-fanBits, hash, key, shrunk)
+	*child = (*child).remove(epoch, shift-fanBits, hash, key)
 	if (*child).n == 0 {
 		*child = nil
 	}
@@ -220,22 +215,8 @@ func (t *trie[V]) remove(epoch uint64, shift int, hash uint64, key ranked, shrun
 			return true
 		})
 		t.entries, t.kids = entries, nil
-		if shrunk != nil {
-			shrunk(entries)
-		}
 	}
 	return t
-}
-
-// gather copies the short keys of entries that have outlived most of their neighbours. Objects never move, so each would
-// otherwise keep a page of the heap that only keys of its length can use. A sorted set shares its keys with its order.
-func gather[V any](entries []Entry[V]) {
-	const ownPages = 32 << 10 // from this size on
-	for i := range entries {
-		if len(entries[i].Key) < ownPages {
-			entries[i].Key = strings.Clone(entries[i].Key)
-		}
-	}
 }
 
 // at returns the entry at a place in the order of each; there must be one.

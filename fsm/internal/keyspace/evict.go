@@ -11,6 +11,7 @@ import (
 // values in use, as far as they fit.
 type Pass struct {
 	queues, others bool
+	defragments    bool   // it evicts nothing; see NewDefragmentingPass
 	usedSince      uint64 // the first revision that is spared
 	spiller        value.Spiller
 	packer         packer
@@ -32,6 +33,9 @@ func (s *Keyspace) NewPass(snapshot bool, sparse func(*value.Segment) bool) *Pas
 func (s *Keyspace) NewYieldingPass() *Pass {
 	return s.newPass(false, nil, min(s.Eviction.forUse(s.Level), s.Eviction.Memory/ResidentShare))
 }
+
+// NewDefragmentingPass returns a pass that copies the elements which cannot be evicted; see value.Spiller.Defragment.
+func NewDefragmentingPass() *Pass { return &Pass{defragments: true} }
 
 func (s *Keyspace) newPass(snapshot bool, sparse func(*value.Segment) bool, forUse int) *Pass {
 	z := s.sizes()
@@ -84,7 +88,7 @@ func (s *Keyspace) Evict(p *Pass, work int) (done bool) {
 }
 
 func (p *Pass) wants(z sizes) bool {
-	return p.queues && z.warmQueues > 0 || p.others && z.warmOther > 0 || p.spiller.Sparse != nil && z.cold > 0
+	return p.defragments || p.queues && z.warmQueues > 0 || p.others && z.warmOther > 0 || p.spiller.Sparse != nil && z.cold > 0
 }
 
 // takes reports whether the value of o is to go, unless it is a long list or stream.
@@ -97,6 +101,10 @@ func (p *Pass) visitShard(sh *shard) {
 	compacts := p.spiller.Sparse != nil
 	sh.all(func(o *Object) {
 		switch {
+		case p.defragments:
+			if value.CanDefragment(o.Held()) && !o.evictsWhole() {
+				p.keys = append(p.keys, o.Key)
+			}
 		case !compacts && (o.epoch.isCold() || !p.takes(o) && (o.Kind != List && o.Kind != Stream || o.Bytes() <= maxUsed)):
 		case o.cold() != nil && !p.spiller.Moves(o.cold().Stub):
 		case p.wants(o.sizes()):
@@ -111,7 +119,7 @@ func (p *Pass) visitKey(s *Keyspace, k *DB) {
 	done := true
 	if o := k.Get(key); o != nil && !o.packed() && p.wants(o.sizes()) {
 		if z := o.sizes(); p.stay <= 0 {
-			p.stay = 2*(z.warmQueues+z.warmOther+z.cold) + value.VisitWork*o.Length()
+			p.stay = p.mostWork(z, o.Length())
 		}
 		s.Undo.Forget() // a rollback would restore the old object, and sums that no longer fit
 		left := p.spiller.Left
@@ -123,8 +131,20 @@ func (p *Pass) visitKey(s *Keyspace, k *DB) {
 	}
 }
 
+// mostWork returns twice the work that an object of such sizes and so many elements needs, unless it grows.
+func (p *Pass) mostWork(z sizes, length int) int {
+	if p.defragments {
+		return 2*z.Bytes + 4*value.DefragmentWork*length
+	}
+	return 2*(z.warmQueues+z.warmOther+z.cold) + value.VisitWork*length
+}
+
 // evict works on an object that is not shared, and updates the sums of its database.
 func (p *Pass) evict(s *Keyspace, k *DB, o *Object, cursor uint64) (next uint64, done bool) {
+	if p.defragments {
+		c, _ := o.Held().(value.Container) // the key may have another value by now
+		return p.spiller.Defragment(c, cursor)
+	}
 	w, before, takes := &p.spiller, o.sizes(), p.takes(o)
 	if takes && len(o.Str) > value.PageSize && level.PagedStrings.On(s.Level) {
 		o.InParts(s.epoch)

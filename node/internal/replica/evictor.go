@@ -26,8 +26,9 @@ const leastSqueezeShare = 512
 
 // An evictor moves data from memory to the disk, in slices between entries.
 type evictor struct {
-	m   *machine
-	due chan struct{}
+	m    *machine
+	due  chan struct{}
+	gaps defragmenter
 	// tight has passes take everything, whatever the estimates say. It is set until one has done so.
 	tight atomic.Bool
 	// stored is the bytes of the blocks of keys that were stored for the last snapshot.
@@ -68,7 +69,7 @@ func (e *evictor) run(ctx context.Context) {
 	for {
 		select {
 		case <-e.due:
-			for ctx.Err() == nil && e.slice(e.relieve) {
+			for ctx.Err() == nil && (e.slice(e.relieve) || e.gaps.due.Load() && e.slice(e.defragment)) {
 				e.pace()
 			}
 		case <-ctx.Done():
@@ -110,6 +111,8 @@ func (e *evictor) relieve(s *fsm.State) (more bool) {
 	e.relief, e.squeezes = nil, false
 	return true
 }
+
+func (e *evictor) defragment(s *fsm.State) (more bool) { return e.gaps.step(s, e.m.cold.Pinned()) }
 
 // beforeSnapshot evicts what is due later and stores new blocks of keys, so that the snapshot need not write them. A paced
 // pass evicts most, and a quick one what has arrived meanwhile.

@@ -11,6 +11,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/node/internal/pressure"
+	"github.com/trivetdb/trivet/node/internal/task"
 )
 
 const (
@@ -53,6 +54,9 @@ func (g *governor) measure() pressure.Level {
 		g.short.Store(now.Level >= pressure.Short)
 		g.m.cold.SizeCache(g.cacheBytes(now.Level))
 		g.m.evictor.squeeze(least == pressure.Tight || now.Level >= pressure.Tight && !g.relief.Inflated(now))
+		if g.m.evictor.gaps.observe(g.relief.Gauge, now.Live) {
+			task.Signal(g.m.evictor.due)
+		}
 	}
 	return now.Level
 }
