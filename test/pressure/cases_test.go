@@ -63,7 +63,10 @@ var cases = []struct {
 	{"crowd-of-slow-readers", trial{load: slowReaders}},
 	{"crowd-of-slow-writers", trial{load: slowWriters}},
 	{"workers-on-many-queues", trial{load: workersOnManyQueues}},
-	{"churn-of-ids", trial{load: churnOfIDs}},
+	{"churn-of-ids", trial{load: churnOf(setOfIDs, 480, 1000, 700, 300)}},
+	{"churn-of-sorted-ids", trial{load: churnOf(sortedSetOfIDs, 127, 112, 96, 80, 64)}}, // longer ones move to disk
+	{"churn-of-values", trial{load: churnOf(hashOfValues, 127, 112, 96, 80, 64)}},
+	{"unread-replies", trial{load: unreadReplies}},
 	{"result-subscriptions", trial{load: resultSubscriptions}},
 	{"slow-subscribers", trial{load: slowSubscribers}},
 	{"busy-subscriber", trial{load: busySubscriber}},

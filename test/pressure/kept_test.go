@@ -4,43 +4,108 @@ package pressure
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net/netip"
+	"os"
 	"strings"
 )
 
 // These loads keep memory that no limit on data counts.
 
-// churn fills a set until so many bytes are pinned, and removes nine members in ten. It returns how many are left.
-func (c *client) churn(ctx context.Context, key string, length int, pinned int64) (left int) {
+// A collection is a type whose elements churn. Element returns the arguments that add one, with about so many bytes.
+type collection struct {
+	add, remove, count string
+	element            func(i, length int) (name string, arguments []string)
+}
+
+func padded(i, length int) string { return fmt.Sprintf("%0*d", length, i) }
+
+var (
+	setOfIDs = collection{"SADD", "SREM", "SCARD", func(i, length int) (string, []string) {
+		return padded(i, length), words(padded(i, length))
+	}}
+	sortedSetOfIDs = collection{"ZADD", "ZREM", "ZCARD", func(i, length int) (string, []string) {
+		return padded(i, length), words(i, padded(i, length))
+	}}
+	hashOfValues = collection{"HSET", "HDEL", "HLEN", func(i, length int) (string, []string) {
+		return fmt.Sprint(i), words(i, padded(i, length))
+	}}
+)
+
+// churn fills a key until so many bytes are pinned, and removes nine elements in ten. It returns how many are left.
+func (c *client) churn(ctx context.Context, of collection, key string, length int, pinned int64) (left int) {
 	const batch = 1000
-	members := func(command string, first int, chosen func() bool) []string {
-		all := words(command, key)
-		for i := first; i < first+batch; i++ {
-			if chosen() {
-				all = append(all, fmt.Sprintf("%0*d", length, i))
-			}
-		}
-		return all
-	}
 	added := 0
-	for ctx.Err() == nil && c.status().Pinned < pinned && c.accepted(members("SADD", added, func() bool { return true })) {
-		added += batch
+	for ; ctx.Err() == nil && c.status().Pinned < pinned; added += batch {
+		command := words(of.add, key)
+		for i := range batch {
+			_, arguments := of.element(added+i, length)
+			command = append(command, arguments...)
+		}
+		if !c.accepted(command) {
+			break
+		}
 	}
 	left = added
 	r := rand.New(rand.NewPCG(uint64(length), 0))
-	for i := 0; i < added && ctx.Err() == nil; i += batch {
-		left -= int(c.pipeline(members("SREM", i, func() bool { return r.IntN(10) > 0 }))[0].Int)
+	for first := 0; first < added && ctx.Err() == nil; first += batch {
+		command := words(of.remove, key)
+		for i := range batch {
+			if name, _ := of.element(first+i, length); r.IntN(10) > 0 {
+				command = append(command, name)
+			}
+		}
+		left -= int(c.pipeline(command)[0].Int)
 	}
 	return left
 }
 
-// churnOfIDs leaves gaps in the heap that the members of the next set do not fit.
-func churnOfIDs(l *lab, c *client) {
-	for _, length := range []int{480, 1000, 700, 300} {
-		key := fmt.Sprint("seen:", length)
-		c.expect(c.churn(l.ctx, key, length, int64(scaled(230*mib))), "SCARD", key)
+// churnOf leaves gaps in the heap that the elements of the next key do not fit.
+func churnOf(of collection, lengths ...int) func(*lab, *client) {
+	return func(l *lab, c *client) {
+		for _, length := range lengths {
+			key := fmt.Sprint("seen:", length)
+			c.expect(c.churn(l.ctx, of, key, length, int64(scaled(230*mib))), of.count, key)
+		}
 	}
+}
+
+// unreadReplies has clients ask for a large value and not read it. cgroup v2 charges what their sockets hold to the node.
+func unreadReplies(l *lab, c *client) {
+	c.must("SET", "result", strings.Repeat("x", 3e6))
+	var all []*client
+	for range scaled(200) {
+		all = append(all, l.connect())
+		_ = all[len(all)-1].Send(words("GET", "result")) // the node may close it
+	}
+	defer closeAll(all)
+	most := 0
+	for range scaled(200) {
+		c.must("RPUSH", "jobs", strings.Repeat("j", 1e6))
+		most = max(most, l.unsentBytes())
+	}
+	if l.t.Logf("the sockets have held %d MiB", most/mib); most > memory()/8 {
+		l.find("too much in sockets", "%d MiB", most/mib)
+	}
+}
+
+// unsentBytes returns what the kernel holds for the clients of the entry node.
+func (l *lab) unsentBytes() (sum int) {
+	table, err := os.ReadFile("/proc/net/tcp")
+	address, wrong := netip.ParseAddrPort(l.entry.Redis)
+	if err := errors.Join(err, wrong); err != nil {
+		l.fatal("no table of sockets", "%v", err)
+	}
+	for line := range strings.Lines(string(table)) {
+		if fields := strings.Fields(line); strings.HasSuffix(fields[1], fmt.Sprintf(":%04X", address.Port())) {
+			var unsent int
+			_, _ = fmt.Sscanf(fields[4], "%X:", &unsent) // the kernel's format
+			sum += unsent
+		}
+	}
+	return sum
 }
 
 // subscribe adds up to so many subscriptions, and returns the clients and how many were confirmed before a refusal.
@@ -111,7 +176,7 @@ func (l *lab) churningSets(ctx context.Context) {
 	defer c.Close()
 	c.must("SELECT", 3)
 	for length := 300; ctx.Err() == nil && length < 4000; length += 200 {
-		c.churn(ctx, fmt.Sprint("seen:", length), length, c.status().Pinned+int64(scaled(32*mib)))
+		c.churn(ctx, setOfIDs, fmt.Sprint("seen:", length), length, c.status().Pinned+int64(scaled(32*mib)))
 	}
 	c.must("FLUSHDB")
 }

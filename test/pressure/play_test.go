@@ -226,6 +226,9 @@ func (p *play) judge(st step, o outcome, before string) {
 	if moved.length >= 1<<20 { // a script's table takes 450 bytes for each further element; see docs/limits.md
 		return
 	}
+	if st.copiesKey() { // that needs memory of its own, besides the move
+		return
+	}
 	if data := int(s.Resident + s.Cold); st.form == feeding && data+moved.luaBytes()+st.brings() < most && spec.ErrorID("work-memory").Matches(o.refusal) {
 		p.lab.find("a move that Redis has memory for was refused", "with %d MiB of data: %s", data/mib, o.refusal.Str)
 	}

@@ -224,6 +224,14 @@ func (st step) brings() (bytes int) {
 	return bytes
 }
 
+// copiesKey reports whether a command between the first and the last stores what it has read from other keys.
+func (st step) copiesKey() bool {
+	between := st.commands[min(1, len(st.commands)-1) : len(st.commands)-1]
+	return slices.ContainsFunc(between, func(c command) bool {
+		return c.Memory == spec.Builds && does(c.Row, spec.KeyOW) && does(c.Row, spec.KeyRO)
+	})
+}
+
 // removes reports whether the step may use up the data.
 func (st step) removes() bool {
 	return slices.ContainsFunc(st.commands, func(c command) bool { return does(c.Row, spec.KeyDelete) })
