@@ -20,6 +20,21 @@ const (
 	maxPageRecords = 255
 )
 
+// A pageStub is the stub of a page without a pointer, since each garbage collection would follow a million of those.
+// The zero value is a page that is gone.
+type pageStub struct {
+	segment      uint64
+	offset, size uint32
+}
+
+func pageStubOf(s value.Stub) pageStub { return pageStub{s.Segment.ID, s.Offset, s.Size} }
+
+func (p pageStub) gone() bool { return p.size == 0 }
+
+func (p pageStub) in(segments value.Directory) value.Stub {
+	return value.Stub{Segment: segmentOf(segments, p.segment), Offset: p.offset, Size: p.size}
+}
+
 var errBadPage = errors.New("a page of keys is not what its index says")
 
 // loadPage returns a page by way of the cache.

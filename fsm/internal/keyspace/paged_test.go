@@ -380,7 +380,7 @@ func TestPageThatDiffersFromItsIndex(t *testing.T) {
 	t.Parallel()
 	s, store, names := results(1000)
 	want, _ := new(s.Freeze()).Fingerprint(io.Discard)
-	stub := s.DBs[0].shards.at(0).packs.indexes[0].runs[0].pages[0]
+	stub := s.DBs[0].shards.at(0).packs.indexes[0].runs[0].pages[0].in(store)
 	store.records[stub.Segment.ID][stub.Offset][10] ^= 1
 	if got, _ := new(s.Freeze()).Fingerprint(io.Discard); got == want {
 		t.Error("the audit finds nothing")

@@ -60,7 +60,7 @@ func (x *pageIndex) encode(e *value.Encoder, buffer []byte) []byte {
 	}
 	e.Uvarint(uint64(len(x.runs)))
 	for i := range x.runs {
-		x.runs[i].encode(e)
+		x.runs[i].encode(e, x.segments)
 	}
 	e.Uvarint(uint64(4 * len(x.entries)))
 	for _, one := range x.entries {
@@ -70,15 +70,15 @@ func (x *pageIndex) encode(e *value.Encoder, buffer []byte) []byte {
 	return buffer
 }
 
-func (r *run) encode(e *value.Encoder) {
+func (r *run) encode(e *value.Encoder, segments value.Directory) {
 	e.Uvarint(uint64(len(r.pages)))
 	for _, page := range r.pages {
-		if page.Segment == nil {
+		if page.gone() {
 			e.Byte(0)
 			continue
 		}
 		e.Byte(1)
-		e.Stub(page)
+		e.Stub(page.in(segments))
 	}
 	e.Uvarint(uint64(len(r.segments)))
 	for _, id := range r.segments {
@@ -154,13 +154,13 @@ func (d *Loader) pagedSums() pagedSums {
 }
 
 func (d *Loader) pageIndex() pageIndex {
-	x := pageIndex{born: d.into.freezes, runs: make([]run, d.upTo(maxIndexPages))}
+	x := pageIndex{born: d.into.freezes, segments: d.into.Eviction.directory(), runs: make([]run, d.upTo(maxIndexPages))}
 	var runOf []*run // each page; nil for one that is gone
 	for i := range x.runs {
 		r := &x.runs[i]
 		*r = d.run(len(runOf))
 		for _, page := range r.pages {
-			if runOf = append(runOf, r); page.Segment == nil {
+			if runOf = append(runOf, r); page.gone() {
 				runOf[len(runOf)-1] = nil
 			}
 		}
@@ -189,10 +189,13 @@ func (d *Loader) pageIndex() pageIndex {
 
 // run reads a run that follows so many pages of its index.
 func (d *Loader) run(first int) run {
-	r := run{first: int32(first), runPages: &runPages{pages: make([]value.Stub, d.upTo(maxIndexPages-first))}}
+	r := run{first: int32(first), runPages: runPages{pages: make([]pageStub, d.upTo(maxIndexPages-first))}}
 	for i := range r.pages {
-		if d.Byte() != 0 {
-			r.pages[i] = d.Stub()
+		if d.Byte() == 0 {
+			continue
+		}
+		if stub := d.Stub(); d.Err == nil {
+			r.pages[i] = pageStubOf(stub)
 		}
 	}
 	r.segments = make([]uint32, d.upTo(maxRun))

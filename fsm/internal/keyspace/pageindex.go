@@ -11,11 +11,12 @@ import (
 
 // A pageIndex says on which page each key of some runs is. Pages are numbered through all of its runs.
 type pageIndex struct {
-	entries []entry  // in order, and each with another tag. They never change
-	dead    []uint64 // a bit for each entry; nil if all live
-	live    int
-	runs    []run
-	born    uint32 // Keyspace.freezes at that time
+	entries  []entry  // in order, and each with another tag. They never change
+	dead     []uint64 // a bit for each entry; nil if all live
+	live     int
+	runs     []run
+	segments value.Directory
+	born     uint32 // Keyspace.freezes at that time
 }
 
 // An entry is the tag of a key, and below that the number of its page. It is all that memory keeps of the key.
@@ -103,7 +104,7 @@ func (s spot) parse(r *record) { r.parse(s.raw(s.record)) }
 func (x *pageIndex) load(i int) spot {
 	e := x.entries[i]
 	r := x.runOf(e.page())
-	p := loadPage(r.pages[e.page()-int(r.first)])
+	p := loadPage(r.pages[e.page()-int(r.first)].in(x.segments))
 	return spot{page: p, number: e.page(), record: p.withTag(e.tag()), entry: i}
 }
 
@@ -112,11 +113,11 @@ func (x *pageIndex) walk(r *run, from spot, read func(value.Stub) *page) iter.Se
 	return func(yield func(spot) bool) {
 		for s := from; s.number < int(r.first)+len(r.pages); s = (spot{number: s.number + 1}) {
 			stub := r.pages[s.number-int(r.first)]
-			if stub.Segment == nil {
+			if stub.gone() {
 				continue
 			}
 			if s.page == nil {
-				s.page = read(stub)
+				s.page = read(stub.in(x.segments))
 			}
 			for ; s.record < len(s.index); s.record++ {
 				s.entry = x.find(s.tag(s.record))
@@ -157,7 +158,7 @@ func (x *pageIndex) revive(i int) *run {
 // joined returns an index with the live entries and runs of two others, whose pages it must be able to number.
 // It reads no page.
 func joined(a, b *pageIndex, born uint32) pageIndex {
-	x := pageIndex{live: a.live + b.live, born: born, runs: make([]run, 0, len(a.runs)+len(b.runs))}
+	x := pageIndex{live: a.live + b.live, born: born, segments: a.segments, runs: make([]run, 0, len(a.runs)+len(b.runs))}
 	var numbers [2][maxIndexPages]uint8
 	pages := 0
 	for side, from := range [...]*pageIndex{a, b} {

@@ -128,9 +128,9 @@ func (w *packer) writeRuns(s *Keyspace, k *DB, ps *packs) {
 }
 
 func (w *packer) writeRun(s *Keyspace, k *DB, keys []leavingKey) pageIndex {
-	x := pageIndex{live: len(keys), born: s.freezes, runs: []run{{live: int32(len(keys))}}}
+	x := pageIndex{live: len(keys), born: s.freezes, segments: w.segments, runs: []run{{live: int32(len(keys))}}}
 	made := &x.runs[0]
-	var pages []value.Stub
+	var pages []pageStub
 	var segments []uint32
 	var r record
 	onPage, filter := 0, &s.Eviction.Filter
@@ -158,7 +158,7 @@ func (w *packer) writeRun(s *Keyspace, k *DB, keys []leavingKey) pageIndex {
 		}
 	}
 	pages = append(pages, w.putPage())
-	made.runPages = &runPages{pages: slices.Clone(pages), segments: distinct(segments), written: s.Index, size: int32(len(keys)), without: without}
+	made.runPages = runPages{pages: slices.Clone(pages), segments: distinct(segments), written: s.Index, size: int32(len(keys)), without: without}
 	slices.Sort(x.entries)
 	x.entries = slices.Clone(x.entries)
 	return x
@@ -171,9 +171,9 @@ func distinct(list []uint32) []uint32 {
 }
 
 // putPage stores the records that have gathered in w.page, unless there are none.
-func (w *packer) putPage() (stub value.Stub) {
+func (w *packer) putPage() (stub pageStub) {
 	if len(w.page) > 0 {
-		stub = w.segments.PutApart(w.page)
+		stub = pageStubOf(w.segments.PutApart(w.page))
 	}
 	w.spiller.Left -= len(w.page)
 	w.page = w.page[:0]
@@ -182,13 +182,13 @@ func (w *packer) putPage() (stub value.Stub) {
 
 // moveRun writes those pages of a run again that are in a sparse segment, or have a value in one. The entries stay as they are.
 func (w *packer) moveRun(k *DB, x *pageIndex, moved *run) {
-	inSparse := func(page value.Stub) bool { return page.Segment != nil && w.spiller.Moves(page) }
+	inSparse := func(page pageStub) bool { return !page.gone() && w.spiller.Moves(page.in(w.segments)) }
 	sparse := w.sparseValues(k)
 	if !slices.ContainsFunc(moved.pages, inSparse) && !slices.ContainsFunc(moved.segments, func(id uint32) bool { return sparse[id] }) {
 		return
 	}
-	next := *moved.runPages
-	next.pages = make([]value.Stub, len(moved.pages))
+	next := moved.runPages
+	next.pages = make([]pageStub, len(moved.pages))
 	var segments []uint32
 	var r record
 	page, changed := 0, false
@@ -217,7 +217,7 @@ func (w *packer) moveRun(k *DB, x *pageIndex, moved *run) {
 	}
 	endPage()
 	next.segments = distinct(segments)
-	moved.runPages = &next
+	moved.runPages = next
 }
 
 // sparseValues returns the sparse segments among those that have values of a database's packed keys.

@@ -10,7 +10,7 @@ import (
 // deadlines and names. The others follow in the order in which they were written. So expiry and workers both go
 // through a run page by page, and most runs die without being written again.
 type run struct {
-	*runPages
+	runPages
 	first    int32 // the number of its first page in the index
 	live     int32
 	expiring int32 // the part of live that has a deadline
@@ -20,13 +20,13 @@ type run struct {
 	head     *value.Deadline // nil for none
 }
 
-// runPages are the part of a run that never changes.
+// runPages are the part of a run that is only ever replaced as a whole.
 type runPages struct {
-	pages    []value.Stub // zero for one that had no live record when it was to be moved
-	segments []uint32     // the low bits of the IDs of those that have the values, so that compaction reads few runs
-	written  uint64       // the keyspace's index when they were written
-	size     int32        // how many records there were then
-	without  uint32       // the ID of a Filter that chooses none of them, or 0
+	pages    []pageStub // gone for one that had no live record when it was to be moved
+	segments []uint32   // the low bits of the IDs of those that have the values, so that compaction reads few runs
+	written  uint64     // the keyspace's index when they were written
+	size     int32      // how many records there were then
+	without  uint32     // the ID of a Filter that chooses none of them, or 0
 }
 
 // A run has at most maxRun records. One with less than minRun would take too much memory for each, so

@@ -96,10 +96,10 @@ func (k *DB) eachUnpackedStub(do func(value.Stub)) {
 				do(p.stored)
 			}
 		}
-		for _, r := range sh.packs.runs {
+		for x, r := range sh.packs.runs {
 			for _, page := range r.pages {
-				if page.Segment != nil {
-					do(page)
+				if !page.gone() {
+					do(page.in(x.segments))
 				}
 			}
 		}
