@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"syscall"
 	"time"
 
 	"github.com/trivetdb/trivet/test/bench/load"
@@ -34,8 +35,11 @@ type chore struct {
 
 // measureTraffic reports what each kind of work reads and writes. A page has about 45 keys.
 func (r *results) measureTraffic(ctx context.Context) error {
-	// The list comes first, because the node would otherwise work on it beside the others.
-	for _, c := range []chore{{"the first QUEUE LIST", 0.1, r.list}, {"a hit", 2, r.hit}, {"a miss", 0.01, r.miss}, {"SCAN", 0.1, r.scan}} {
+	// The start comes first, because the node would otherwise do what follows one beside the others.
+	if err := r.measureStart(ctx); err != nil {
+		return err
+	}
+	for _, c := range []chore{{"a hit", 2, r.hit}, {"a miss", 0.01, r.miss}, {"SCAN", 0.1, r.scan}} {
 		if err := r.measureChore(ctx, c); err != nil {
 			return fmt.Errorf("%s: %w", c.name, err)
 		}
@@ -47,11 +51,31 @@ func (r *results) measureTraffic(ctx context.Context) error {
 	return r.measureChore(ctx, chore{"expiry", 1, r.expire})
 }
 
+// measureStart counts from a restart until the catalog of queues is complete. Several nodes also run a round of the audit.
+func (r *results) measureStart(ctx context.Context) error {
+	const auditedKeys, readsEach = 1 << 20, 1.1
+	c, start := r.cluster, chore{"a start and the first QUEUE LIST", 0.002, r.list}
+	if len(c.Processes) > 1 {
+		start = chore{"a start, the first QUEUE LIST and a round of the audit", start.most + readsEach*auditedKeys/float64(r.stored), r.audit}
+	}
+	if _, err := c.restart(ctx, syscall.SIGKILL, func() error { return checkResults(ctx, c.addr(), 1, 1) }); err != nil {
+		return err
+	}
+	if err := c.settle(ctx); err != nil {
+		return err
+	}
+	return r.measureSince(ctx, start, traffic{})
+}
+
 func (r *results) measureChore(ctx context.Context, c chore) error {
 	before, err := r.cluster.traffic(ctx)
 	if err != nil {
 		return err
 	}
+	return r.measureSince(ctx, c, before)
+}
+
+func (r *results) measureSince(ctx context.Context, c chore, before traffic) error {
 	begin := time.Now()
 	n, err := c.do(ctx)
 	if err != nil {
@@ -75,6 +99,20 @@ func (r *results) list(ctx context.Context) (int64, error) {
 			return r.stored, err
 		}
 	}
+}
+
+// audit is list, and then waits until the nodes have agreed on a digest.
+func (r *results) audit(ctx context.Context) (int64, error) {
+	if _, err := r.list(ctx); err != nil {
+		return 0, err
+	}
+	return r.stored, poll(ctx, 100*time.Millisecond, func() error {
+		agreed, err := r.cluster.Metric(ctx, r.cluster.Lead, "trivet_replica_agreed_timestamp_seconds")
+		if err == nil && agreed == 0 {
+			return errors.New("the nodes have not agreed on a digest")
+		}
+		return err
+	})
 }
 
 func (r *results) hit(ctx context.Context) (int64, error) {
