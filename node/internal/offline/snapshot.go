@@ -19,15 +19,12 @@ type Snapshot struct {
 func (s *State) FirstSnapshot(users acl.Import) (_ Snapshot, err error) {
 	defer s.recover(&err)
 	if s.player != nil && s.cold.DiskBytes() > 0 { // the changes have left garbage
-		if err := s.collect(); err != nil {
+		if err := s.compactor.run(); err != nil {
 			return Snapshot{}, WorkError{err}
 		}
 	}
 	if fsm.FeatureColdSnapshots.On(s.state.Level()) {
-		if err := s.finish(s.state.NewPass(true, nil)); err != nil {
-			return Snapshot{}, WorkError{err}
-		}
-		if err := s.finish(s.state.NewStoringPass()); err != nil {
+		if err := s.evictor.beforeSnapshot(); err != nil {
 			return Snapshot{}, WorkError{err}
 		}
 	}

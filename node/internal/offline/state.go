@@ -19,9 +19,8 @@ import (
 )
 
 const (
-	memory   = 256 << 20 // of the node whose shares decide what is evicted
-	cache    = 16 << 20
-	maxDirty = 32 << 20 // unsynced pages count toward a container's memory
+	memory = 256 << 20 // of the node whose shares decide what is evicted
+	cache  = 16 << 20
 )
 
 // A State is the data of a backup, to which changes can be applied. It is for one goroutine.
@@ -33,7 +32,8 @@ type State struct {
 	state     *fsm.State
 	player    *fsm.Player // see play
 	db        int
-	collectAt int64 // bytes of segments
+	evictor   evictor
+	compactor compactor
 }
 
 // Open decodes and checks what follows a backup's header. It makes a temporary directory in parent, or for "" in the system's.
@@ -71,8 +71,11 @@ func (s *State) decode(r io.Reader) (err error) {
 	s.recover(&err)
 	if err != nil {
 		s.Close()
+		return err
 	}
-	return err
+	s.evictor = evictor{s.state, s.cold}
+	s.compactor = compactor{evictor: s.evictor, dir: s.dir}
+	return nil
 }
 
 // play returns the player. Making it drops the pops that are in transit, since the stream says what becomes of them.
@@ -103,22 +106,6 @@ func (s *State) recover(err *error) {
 	}
 }
 
-// A syncer limits the dirty pages whenever it is written to, and fails if the disk is full.
-type syncer struct{ *cold.Store }
-
-func (s syncer) Write(b []byte) (int, error) {
-	var err error
-	if s.Stalled() {
-		err = s.Store.Write()
-	} else if s.Unsynced() > maxDirty {
-		err = s.SyncWritten()
-	}
-	if err != nil {
-		return len(b), WorkError{err}
-	}
-	return len(b), nil
-}
-
 // Close deletes the data from the disk.
 func (s *State) Close() error {
 	if s.borrowed {
@@ -136,7 +123,7 @@ func (s *State) Apply(blocks []byte) (err error) {
 		if err != nil {
 			return err
 		}
-		if err := cmp.Or(s.evict(), s.collectIfDue()); err != nil {
+		if err := cmp.Or(s.evictor.relieve(), s.compactor.runIfDue()); err != nil {
 			return WorkError{err}
 		}
 		if s.maxPinned > 0 && s.state.Footprint().Pinned > int64(s.maxPinned) {
@@ -145,24 +132,6 @@ func (s *State) Apply(blocks []byte) (err error) {
 		blocks = blocks[n:]
 	}
 	return nil
-}
-
-func (s *State) evict() error {
-	if s.state.Pressure() == fsm.Relaxed {
-		return nil
-	}
-	return s.finish(s.state.NewPass(false, nil))
-}
-
-func (s *State) finish(pass *fsm.Pass) error {
-	for done := false; !done; {
-		done = s.state.Evict(pass, 1<<20)
-		if err := s.cold.Write(); err != nil {
-			return err
-		}
-	}
-	_, err := syncer{s.cold}.Write(nil)
-	return err
 }
 
 // Advance moves the time to that of the last change, or to a later one. Reads hide what has expired by then.
