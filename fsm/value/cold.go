@@ -36,6 +36,12 @@ type builder interface {
 	Adopt(buffer []byte) Stub
 }
 
+// A sorter is a ColdStore that can fill several segments at once.
+type sorter interface {
+	// PutIn is Put into the segments of a lane. Put's is 0.
+	PutIn(lane int, record []byte) Stub
+}
+
 // A Directory is a ColdStore that finds its segments by ID, so that a stub can be kept without a pointer.
 type Directory interface {
 	// Segment returns nil if there is no such segment.

@@ -15,7 +15,10 @@ type Spiller struct {
 	Sparse func(*Segment) bool
 	// Left is how much work may still be done, in bytes written or their equivalent.
 	Left int
+	// Lane chooses the store's lane for a value of some revision. It may be nil.
+	Lane func(rev uint64) int
 
+	lane    int // of the record that is being stored
 	record  bytes.Buffer
 	encoder *Encoder
 }
@@ -42,6 +45,16 @@ func (w *Spiller) Spill(c Container, cursor uint64) (next uint64, done bool) {
 
 // Put stores what encode writes.
 func (w *Spiller) Put(encode func(*Encoder)) Stub { return w.putEncoded(0, encode) }
+
+// PutValue is Put for the whole value of a key that was last written at a revision.
+func (w *Spiller) PutValue(rev uint64, encode func(*Encoder)) Stub {
+	if w.Lane != nil {
+		w.lane = w.Lane(rev)
+	}
+	s := w.Put(encode)
+	w.lane = 0
+	return s
+}
 
 // putEncoded is Put for a record of at most about so many bytes.
 func (w *Spiller) putEncoded(size int, encode func(*Encoder)) Stub {
@@ -70,13 +83,22 @@ func (w *Spiller) store(size int, fill func()) (s Stub) {
 		s, w.record = b.Adopt(w.record.Bytes()), bytes.Buffer{}
 	} else {
 		fill()
-		s = w.Store.Put(w.record.Bytes())
+		s = w.putInLane(w.record.Bytes())
 	}
 	if w.record.Reset(); w.record.Cap() > 4*maxRun {
 		w.record = bytes.Buffer{}
 	}
 	w.Left -= int(s.Size) + VisitWork
 	return s
+}
+
+func (w *Spiller) putInLane(record []byte) Stub {
+	if w.lane != 0 {
+		if store, ok := w.Store.(sorter); ok {
+			return store.PutIn(w.lane, record)
+		}
+	}
+	return w.Store.Put(record)
 }
 
 // Moves reports whether a record is in a sparse segment.

@@ -57,7 +57,7 @@ func (o *Object) CloneUnloaded(epoch uint64) *Object {
 // newColdValue stores the value of a resident object.
 func newColdValue(w *value.Spiller, o *Object) *coldValue {
 	form := o.Form()
-	stub := w.Put(func(e *value.Encoder) { EncodeValue(e, o, form) })
+	stub := w.PutValue(o.Rev, func(e *value.Encoder) { EncodeValue(e, o, form) })
 	return &coldValue{Stub: stub, bytes: uint32(o.Bytes()), length: uint32(o.Length()), form: form}
 }
 

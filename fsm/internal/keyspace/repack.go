@@ -126,7 +126,7 @@ func (w *packer) evict(r *record, shorts bool) {
 		}
 	case shorts && r.evictable():
 		r.bytes = uint32(len(r.text))
-		r.point(w.spiller.Put(func(e *value.Encoder) {
+		r.point(w.spiller.PutValue(r.rev, func(e *value.Encoder) {
 			e.Uvarint(uint64(len(r.text)))
 			e.Raw(r.text)
 		}))

@@ -32,27 +32,39 @@ const (
 type growing struct {
 	*segment
 	sealed          bool   // it gets no more records
-	apart           bool   // its records are from PutApart
+	lane            int    // that its records were put in
 	pending         []byte // the records behind written
 	written, synced int64
 	file            vfs.File // nil until the first write
 }
 
+// keptBuffer returns the size of the largest buffer that the segment keeps between writes. Many lanes may be open at once.
+func (g *growing) keptBuffer() int {
+	if g.lane > usualLane {
+		return writeFrom / 16
+	}
+	return 2 * writeFrom
+}
+
+// The lanes of Put and PutApart. Those of PutIn are positive.
+const usualLane, apartLane = 0, -1
+
 // Put implements value.ColdStore.
-func (s *Store) Put(record []byte) value.Stub { return s.put(record, false) }
+func (s *Store) Put(record []byte) value.Stub { return s.PutIn(usualLane, record) }
 
 // PutApart implements value.Directory.
 func (s *Store) PutApart(record []byte) value.Stub {
 	s.apart.Add(headerSize + int64(len(record)))
-	return s.put(record, true)
+	return s.PutIn(apartLane, record)
 }
 
 // WrittenApart returns the part of Written that has come from PutApart.
 func (s *Store) WrittenApart() int64 { return s.apart.Load() }
 
-func (s *Store) put(record []byte, apart bool) value.Stub {
+// PutIn is Put into the segments of a lane, which have no other records.
+func (s *Store) PutIn(lane int, record []byte) value.Stub {
 	s.mu.Lock()
-	g := s.tail(apart)
+	g := s.tail(lane)
 	if g.pending == nil {
 		g.pending, s.spare = s.spare, nil
 	}
@@ -70,7 +82,7 @@ func (s *Store) NewRecord(bytes int) []byte {
 // Adopt is Put for a record that was appended to a buffer from NewRecord. It gets a segment of its own.
 func (s *Store) Adopt(buffer []byte) value.Stub {
 	s.mu.Lock()
-	g := s.newSegment(false)
+	g := s.newSegment(usualLane)
 	appendHeader(buffer[:0], g.ID, 0, buffer[headerSize:])
 	g.pending, g.sealed = buffer, true
 	return s.added(g, buffer[headerSize:])
@@ -126,20 +138,20 @@ func (s *Store) Pending() int64 {
 }
 
 // tail returns the segment for the next record. The caller holds mu.
-func (s *Store) tail(apart bool) *growing {
+func (s *Store) tail(lane int) *growing {
 	for _, g := range s.growing {
-		if !g.sealed && g.apart == apart {
+		if !g.sealed && g.lane == lane {
 			return g
 		}
 	}
-	return s.newSegment(apart)
+	return s.newSegment(lane)
 }
 
-func (s *Store) newSegment(apart bool) *growing {
+func (s *Store) newSegment(lane int) *growing {
 	// IDs are random, because a segment keeps its ID when it is copied to another node.
 	var id [8]byte
 	_, _ = rand.Read(id[:]) // never fails
-	g := &growing{segment: s.register(Entry{ID: binary.LittleEndian.Uint64(id[:])}), apart: apart}
+	g := &growing{segment: s.register(Entry{ID: binary.LittleEndian.Uint64(id[:])}), lane: lane}
 	s.growing = append(s.growing, g)
 	return g
 }
@@ -212,7 +224,7 @@ func (s *Store) writeSegment(g *growing) (err error) {
 		return err
 	}
 	g.pending = g.pending[:copy(g.pending, g.pending[len(records):])]
-	if len(g.pending) == 0 && (g.sealed || cap(g.pending) > 2*writeFrom) {
+	if len(g.pending) == 0 && (g.sealed || cap(g.pending) > g.keptBuffer()) {
 		if cap(g.pending) <= 2*writeFrom {
 			s.spare = g.pending
 		}
