@@ -19,6 +19,7 @@ type Loader struct {
 	pass     *Pass // once memory is short
 	short    bool  // not all fits
 	squeezed bool  // the values of the earlier keys were evicted too
+	lanes    lanes // of the database that is being read
 	read     [AllDBs]bool
 	due      []uint32 // memory for indexBlock
 	entries  []byte   // likewise for pageIndex
@@ -59,6 +60,13 @@ func (d *Loader) level() uint64 {
 	return d.into.Level
 }
 
+// newPass returns a pass that takes all of an object in one go, and sorts values into lanes.
+func (d *Loader) newPass(queues, others bool) *Pass {
+	p := d.into.Eviction.evictAll(queues, others)
+	p.spiller.Lane = d.lanes.of
+	return p
+}
+
 // weigh checks the sums with those of a value that is not yet counted, and decides which classes of
 // data are evicted from here on.
 func (d *Loader) weigh(z sizes) {
@@ -78,11 +86,11 @@ func (d *Loader) weigh(z sizes) {
 	over := e.excess(z, d.level(), e.forUse(d.level()), 0)
 	switch d.short = over.short; {
 	case !d.squeezed && (over.others > 0 || e.tight()):
-		d.squeezed, d.pass = true, e.evictAll(true, true)
-		d.into.Evict(e.evictAll(true, true), math.MaxInt)
+		d.squeezed, d.pass = true, d.newPass(true, true)
+		d.into.Evict(d.newPass(true, true), math.MaxInt)
 		d.sums = d.into.sizes()
 	case over.queues > 0 && d.pass == nil:
-		d.pass = e.evictAll(true, false)
+		d.pass = d.newPass(true, false)
 	}
 }
 
@@ -104,7 +112,7 @@ func (d *Loader) relieve() {
 	if gain < least && d.into.Count() > shards { // a pass visits all shards
 		return
 	}
-	p := e.evictAll(false, false)
+	p := d.newPass(false, false)
 	p.packer = packer{segments: e.directory(), spiller: &p.spiller, loose: true, shorts: shorts, pages: pages}
 	d.into.Evict(p, math.MaxInt)
 	d.sums = d.into.sizes()
@@ -140,7 +148,6 @@ func (d *Loader) added(k *DB, o *Object) {
 		d.pass.evict(d.into, k, o, 0)
 		d.sums.add(new(o.sizes()))
 	}
-	d.relieve()
 }
 
 // Database reads keys of one database, behind a mark that EncodeKeys wrote. Fault says what is wrong with an object, or returns "".
@@ -165,6 +172,7 @@ func (d *Loader) Database(mark byte, fault func(db int, key string, o *Object) s
 	if n == 0 {
 		d.Fail("empty database")
 	}
+	d.lanes = lanes{keys: n, laneBytes: s.Eviction.generation()}
 	for ; n > 0 && d.Err == nil; n-- {
 		key, o := d.scratch.decode(d.Decoder)
 		if d.Err != nil {
@@ -185,7 +193,10 @@ func (d *Loader) Database(mark byte, fault func(db int, key string, o *Object) s
 		// last one.
 		kept, _ := s.Put(k, key, o)
 		s.Measure(nil)
-		kept.Rev = cmp.Or(d.space.Rev, o.Rev)
+		kept.Rev = o.Rev
+		d.lanes.note(kept)
 		d.added(k, kept)
+		kept.Rev = cmp.Or(d.space.Rev, o.Rev) // only now, since the lane goes by the old one
+		d.relieve()
 	}
 }
