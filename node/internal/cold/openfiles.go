@@ -8,8 +8,9 @@ import (
 	"github.com/trivetdb/trivet/node/internal/vfs"
 )
 
-// maxOpenFiles is small, since a terabyte has 65,000 segments, and clients need the descriptors.
-const maxOpenFiles = 16
+// maxOpenFiles is small, since a terabyte has 65,000 segments, and clients need the descriptors. It covers the
+// 64 lanes of restored values, which a backup reads by turns.
+const maxOpenFiles = 80
 
 // openFiles keeps the files that were read last, because opening one costs four times as much as reading a
 // record from the page cache. A reader takes a file out, and puts it back afterwards.

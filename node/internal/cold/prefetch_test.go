@@ -95,7 +95,7 @@ func TestPrefetchReplacesReadAhead(t *testing.T) {
 
 // Reads in order open each segment once. Few files stay open, and none of a deleted segment.
 func TestOpenFiles(t *testing.T) {
-	f := newFixture(t, 2000)
+	f := newFixture(t, 125*maxOpenFiles)
 	segments := int64(len(f.snapshot()))
 	files := &countingFS{FS: f.disk}
 	f.opts.FS = files
