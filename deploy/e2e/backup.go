@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"path"
 	"strings"
 	"time"
@@ -36,17 +37,24 @@ func backupAndRestore(ctx context.Context, s *suite) (string, error) {
 	}
 	stored := time.Since(began)
 	s.say("backup: %s after %.1f s", file, stored.Seconds())
-	if err := old.uninstall(ctx); err != nil {
+	note, err := s.restoreAs(ctx, "trivet-restored", map[string]string{"restore.source": file, "restore.existingClaim": old.name + "-backup"})
+	return fmt.Sprintf("stored in %.0f s, %s", stored.Seconds(), note), err
+}
+
+// restoreAs replaces the release of the resting clients by a new one, whose values restore its data. It checks all
+// that was acknowledged, and lets the clients go on there.
+func (s *suite) restoreAs(ctx context.Context, name string, values map[string]string) (note string, err error) {
+	if err := s.on.uninstall(ctx); err != nil {
 		return "", err
 	}
-	next := s.release("trivet-restored")
-	next.store = old.store
-	next.set["restore.source"], next.set["restore.existingClaim"] = file, old.name+"-backup"
-	began = time.Now()
+	next := s.release(name)
+	next.store = s.on.store
+	maps.Copy(next.set, values)
+	began := time.Now()
 	if err := next.apply(ctx, true); err != nil {
 		return "", err
 	}
-	note := fmt.Sprintf("stored in %.0f s, installed and restored in %.0f s", stored.Seconds(), time.Since(began).Seconds())
+	note = fmt.Sprintf("installed and restored in %.0f s", time.Since(began).Seconds())
 	if err := next.settled(ctx, replicas); err != nil {
 		return "", err
 	}
@@ -57,7 +65,7 @@ func backupAndRestore(ctx context.Context, s *suite) (string, error) {
 	if err := errors.Join(err, faulty(all)); err != nil {
 		return "", fmt.Errorf("after the restore: %w", err)
 	}
-	_, err = s.writer.next(ctx, "backup")
+	_, err = s.writer.next(ctx, "in "+name)
 	return note, err
 }
 

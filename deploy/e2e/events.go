@@ -85,6 +85,8 @@ func init() {
 		{name: "recover", about: "the quorum is lost for good: two disks of three are gone; the third goes on", run: recoverQuorum, pause: 4 * time.Minute},
 		{name: "archive", about: "turn the archive on, purge a queue, and restore it", run: undoPurge, calm: true},
 		{name: "backup", about: "back up, uninstall, and restore into a new release", run: backupAndRestore, calm: true},
+		{name: "restore-offline", about: "back up a backlog, uninstall, restore into a new release before its nodes start, and upgrade that", run: restoreOffline, calm: true},
+		{name: "restore-moment", about: "replace the archiver, flush, uninstall, and restore the moment before the flush into a new release", run: restoreMoment, calm: true},
 		{name: "restore-once", about: "a release that was restored and emptied gets larger volumes, with the hooks run as Argo CD runs them", run: growRestored,
 			pause: 5 * time.Second, calm: true},
 		{name: "bad-certificate", about: "a second release gets certificates that are none, and good ones again", run: breakTLS,
