@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"sigs.k8s.io/yaml"
 )
 
 func TestOfflineRestore(t *testing.T) {
@@ -46,6 +48,61 @@ func TestBackupVolumeHoldsAllBackups(t *testing.T) {
 		args := at(t, objects(t, mustRender(t, values))["Job/trivet-prepare"], "spec", "template", "spec", "containers", 0, "args")
 		if !strings.Contains(fmt.Sprint(args), `{"storage":"`+want+`"}`) {
 			t.Errorf("%q: %v", values, args)
+		}
+	}
+}
+
+// archiveSize returns the size of the archive's claim, in a namespace that has a claim of 20Gi with the given name.
+func archiveSize(t *testing.T, existing, values string) any {
+	t.Helper()
+	parsed := map[string]any{}
+	if err := yaml.UnmarshalStrict([]byte(values), &parsed); err != nil {
+		t.Fatal(err)
+	}
+	files, err := upgrade(t, map[string]any{
+		"apiVersion": "v1", "kind": "PersistentVolumeClaim",
+		"metadata": map[string]any{"name": existing, "namespace": "queues"},
+		"spec":     map[string]any{"resources": map[string]any{"requests": map[string]any{"storage": "20Gi"}}},
+	}, parsed)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return archiveSizeIn(t, files["trivet/templates/archive.yaml"])
+}
+
+func archiveSizeIn(t *testing.T, manifest string) any {
+	t.Helper()
+	claim := objects(t, map[string]string{"archive": manifest})["PersistentVolumeClaim/trivet-archive"]
+	return at(t, claim, "spec", "resources", "requests", "storage")
+}
+
+// An archive of n days has up to n+2 bases, and the changes.
+func TestArchiveVolumeHoldsAFullBacklog(t *testing.T) {
+	for values, want := range map[string]string{
+		"archive: {enabled: true}":                                             "80Gi",
+		"archive: {enabled: true}\npersistence: {size: 100Gi}":                 "1000Gi",
+		"archive: {enabled: true, retain: 30d}":                                "264Gi",
+		"archive: {enabled: true, retain: 25h}":                                "40Gi",
+		"archive: {enabled: true, retain: 90min}\npersistence: {size: 1500Mi}": "6Gi",
+		"archive: {enabled: true, persistence: {size: 3Gi}}":                   "3Gi",
+	} {
+		if got := archiveSize(t, "other", values); got != want {
+			t.Errorf("%q: it has %v", values, got)
+		}
+	}
+}
+
+// Kubernetes refuses another size unless the class allows expansion, and that would fail the upgrade.
+func TestArchiveVolumeGrowsOnlyIfAsked(t *testing.T) {
+	for values, want := range map[string]string{
+		"archive: {enabled: true}":                            "20Gi",
+		"archive: {enabled: true, persistence: {size: 50Gi}}": "50Gi",
+	} {
+		if got := archiveSize(t, "trivet-archive", values); got != want {
+			t.Errorf("%q: it has %v", values, got)
+		}
+		if got := archiveSizeIn(t, mustRender(t, values)["archive.yaml"]); got != want {
+			t.Errorf("%q: without a cluster it has %v", values, got)
 		}
 	}
 }

@@ -427,8 +427,8 @@ archive:
     existingClaim: ""
     # -- StorageClass; empty for the default, `-` for none
     storageClass: ""
-    # -- Size; it must hold a compressed copy of the data for each day, and all writes
-    size: 20Gi
+    # -- Size; it must hold a compressed copy of the data for each day, and all writes. If empty, a new volume gets persistence.size for each day of `retain`, plus three, or 20Gi from `helm template` and Argo CD
+    size: ""
   # -- Resources of its pod, in which you also run restores. An empty memory limit means that of the nodes, or at least 1Gi
   resources:
     requests:

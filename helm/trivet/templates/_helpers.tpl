@@ -167,17 +167,36 @@ storageClassName: {{ . | quote }}
 {{- define "trivet.backupClaim" -}}
 {{- $b := .Values.backup }}
 {{- if and $b.enabled (not $b.destination) (not $b.persistence.existingClaim) }}
-{{- $size := $b.persistence.size }}
-{{- if not $size }}
-{{- $bytes := mul (add1 (max $b.keep 1)) (include "trivet.bytes" .Values.persistence.size) }}
-{{- $size = printf "%dGi" (div (add $bytes 1073741823) 1073741824) }}
-{{- end }}
+{{- $size := $b.persistence.size | default (include "trivet.copiesSize" (dict "root" . "copies" (add1 (max $b.keep 1)))) }}
 {{- $spec := dict "accessModes" $b.persistence.accessModes "resources" (dict "requests" (dict "storage" $size)) }}
 {{- $spec = merge $spec (include "trivet.storageClass" $b.persistence.storageClass | fromYaml) }}
 {{- /* Without the label by which Argo CD finds what it may prune. */}}
 {{- $labels := merge (dict "app.kubernetes.io/name" "trivet" "app.kubernetes.io/managed-by" "trivet") (.Values.commonLabels | default dict) }}
 {{- $meta := dict "name" (print (include "trivet.fullname" .) "-backup") "labels" $labels "annotations" (.Values.commonAnnotations | default dict) }}
 {{- dict "apiVersion" "v1" "kind" "PersistentVolumeClaim" "metadata" $meta "spec" $spec | toJson }}
+{{- end }}
+{{- end }}
+
+{{/* The size of a volume for so many copies of a node's. A dict of root and copies. */}}
+{{- define "trivet.copiesSize" -}}
+{{- $bytes := mul .copies (include "trivet.bytes" .root.Values.persistence.size) }}
+{{- printf "%dGi" (div (add $bytes 1073741823) 1073741824) }}
+{{- end }}
+
+{{/* The default size of the archive's volume. It holds a base for each day, one from before the first, the next one, and
+the changes that fill a node once. An existing claim must keep its size, since its class may not allow expansion.
+`helm template` gets not even an empty list of claims, so it has to assume one of the size that earlier charts made. */}}
+{{- define "trivet.archiveSize" -}}
+{{- $old := lookup "v1" "PersistentVolumeClaim" .Release.Namespace (printf "%s-archive" (include "trivet.fullname" .)) }}
+{{- if $old }}
+{{- $old.spec.resources.requests.storage }}
+{{- else if not (lookup "v1" "PersistentVolumeClaim" .Release.Namespace "") }}
+{{- "20Gi" }}
+{{- else }}
+{{- $retain := .Values.archive.retain | default "7d" }}
+{{- $perDay := get (dict "min" 1440 "h" 24 "d" 1) (regexFind "[a-z]+" $retain) }}
+{{- $days := divf (regexFind "[0-9]+" $retain) $perDay | ceil }}
+{{- include "trivet.copiesSize" (dict "root" . "copies" (add $days 3)) }}
 {{- end }}
 {{- end }}
 

@@ -54,6 +54,6 @@ spec:
   {{ . }}
   {{- end }}
   resources:
-    requests: {storage: {{ $disk.size | default "20Gi" }}}
+    requests: {storage: {{ $disk.size | default (include "trivet.archiveSize" .) }}}
 {{- end }}
 {{- end }}
