@@ -31,12 +31,8 @@ var (
 
 const (
 	nodeMemory = 1 << 30 // the chart's
-	chartMiB   = 8192    // its volumes
-	// fixedMiB is what the log and the file system take of any volume. Keys and garbage need space too, so those cases
-	// get it back as far as it weighs more than on the chart's volumes.
-	fixedMiB = 203
-	jobSize  = 1 << 10
-	jobBatch = 1000
+	jobSize    = 1 << 10
+	jobBatch   = 1000
 )
 
 // job returns bytes that depend on its number, and do not compress.
@@ -48,11 +44,12 @@ func job(number int) []byte {
 	return data
 }
 
-// A backlog is a way to store numbered jobs. Take removes them in the order in which they were added.
+// A backlog is a way to store numbered jobs. They are taken in the order in which they were added.
 type backlog struct {
 	overhead int // of a job in a backup
 	add      func(ctx context.Context, p redis.Pipeliner, number int)
 	take     func(ctx context.Context, p redis.Pipeliner, number int) *redis.StringCmd
+	finish   func(ctx context.Context, p redis.Pipeliner, number int) // removes a job that was taken
 }
 
 var (
@@ -60,6 +57,7 @@ var (
 		2,
 		func(ctx context.Context, p redis.Pipeliner, number int) { p.RPush(ctx, "mail", job(number)) },
 		func(ctx context.Context, p redis.Pipeliner, _ int) *redis.StringCmd { return p.LPop(ctx, "mail") },
+		func(context.Context, redis.Pipeliner, int) {},
 	}
 	keyBacklog = backlog{
 		31,
@@ -67,9 +65,9 @@ var (
 			p.HSet(ctx, fmt.Sprint("job:", number), "data", job(number))
 		},
 		func(ctx context.Context, p redis.Pipeliner, number int) *redis.StringCmd {
-			defer p.Del(ctx, fmt.Sprint("job:", number))
 			return p.HGet(ctx, fmt.Sprint("job:", number), "data")
 		},
+		func(ctx context.Context, p redis.Pipeliner, number int) { p.Del(ctx, fmt.Sprint("job:", number)) },
 	}
 )
 
@@ -85,6 +83,10 @@ func (s *site) move(b backlog, addFrom, addTo, takeFrom, takeTo int) {
 		}
 		for end := min(takeFrom+jobBatch, takeTo); takeFrom < end; takeFrom++ {
 			taken[takeFrom] = b.take(ctx, p, takeFrom)
+		}
+		// On a full disk, each read would wait for the commit of a write before it.
+		for number := takeFrom - len(taken); number < takeFrom; number++ {
+			b.finish(ctx, p, number)
 		}
 		if _, err := p.Exec(ctx); err != nil {
 			s.t.Fatalf("before job %d was added and %d taken: %v", addFrom, takeFrom, err)
@@ -107,11 +109,11 @@ func space(t *testing.T, dir string) (size, used int64) {
 
 // foundWithin runs serve --restore with a node's memory.
 func foundWithin(t *testing.T, memory int64, n *cluster.Node, args ...string) (out []byte, err error) {
-	limit, began := confine.NewCgroup(t, memory), time.Now()
+	limit := confine.NewCgroup(t, memory)
 	line := slices.Concat(limit.Through(), []string{cluster.Binary(t), "serve", "--name", n.Name, "--data", n.Dir, "--bootstrap-expect", "1", "--restore"}, args)
 	out, err = exec.CommandContext(t.Context(), line[0], line[1:]...).CombinedOutput()
 	_, used := space(t, n.Dir)
-	t.Logf("serve --restore took %.0f s and %d MiB of memory, and %d MiB of the volume are in use", time.Since(began).Seconds(), limit.Peak()>>20, used>>20)
+	t.Logf("serve --restore took %d MiB of memory, and %d MiB of the volume are in use", limit.Peak()>>20, used>>20)
 	return out, err
 }
 
@@ -130,72 +132,99 @@ func confined(t *testing.T, nodes, mebibytes int) *site {
 	return s
 }
 
-// TestFourFifths restores data whose backup has 80 % of the size of the volumes, and then takes all jobs. In the
-// archive, half of them arrive after the base, while as many are taken.
-func TestFourFifths(t *testing.T) {
-	for name, b := range map[string]backlog{"list": listBacklog, "keys": keyBacklog, "archive-list": listBacklog, "archive-keys": keyBacklog} {
-		t.Run(name, func(t *testing.T) {
-			mebibytes := *volumeMiB
-			if name != "list" {
-				mebibytes += fixedMiB * max(chartMiB-mebibytes, 0) / chartMiB
-			}
-			s, old := confined(t, *volumeNodes, mebibytes), newSite(t, 1)
-			volume := int64(*volumeMiB) << 20
-			first, end := 0, int(volume*4/5)/(jobSize+b.overhead)+jobBatch
-			old.move(b, 0, end, 0, 0)
-			source := []string{old.dir, "--restore-at", "latest"}
-			kill := func() {}
-			if strings.HasPrefix(name, "archive") {
-				kill = old.follow()
-				old.archived()
-				old.move(b, end, end+end/2, 0, end/2)
-				first, end = end/2, end+end/2
-				old.archived()
-			}
-			kill()
-			file := filepath.Join(t.TempDir(), "all.backup")
-			old.trivet(0, "", "backup", "--output", file)
-			info, err := os.Stat(file)
-			if err != nil || info.Size() < volume*4/5 {
-				t.Fatalf("the backup is too small for this test: %+v, %v", info, err)
-			}
-			t.Logf("the backup has %d jobs and %d MiB, which is %.1f %% of a volume", end-first, info.Size()>>20, 100*float64(info.Size())/float64(int64(mebibytes)<<20))
-			old.Nodes[0].Kill()
-			os.RemoveAll(old.Nodes[0].Dir)
-			if first == 0 {
-				source = []string{file}
-			} else {
-				os.Remove(file)
-			}
+// A source is a backup or an archive that has a range of jobs.
+type source struct {
+	args       []string // for --restore, the path first
+	first, end int
+	bytes      int64 // of a backup of the jobs
+}
 
-			if out, err := foundWithin(t, nodeMemory, s.Nodes[0], source...); err != nil {
-				t.Fatalf("%v: %s", err, out)
-			}
-			os.RemoveAll(source[0])
-			began := time.Now()
-			for _, n := range s.Nodes {
-				n.Start()
-			}
-			s.Settled()
-			t.Logf("all nodes were voters after %.0f s", time.Since(began).Seconds())
-			s.SameState()
-			s.move(b, 0, 0, first, end)
-			c := s.Leader().Client()
-			defer c.Close()
-			s.Until("a job can be added", cluster.Patience, func(ctx context.Context) bool { return c.RPush(ctx, "new", job(0)).Err() == nil })
-			s.do("DBSIZE => 1")
-			s.SameState()
-		})
+// newSource stores a backlog whose backup has at least so many bytes. In an archive, half of the jobs arrive after
+// the base, while as many are taken.
+func newSource(t *testing.T, b backlog, bytes int64, archived bool) source {
+	old, file := newSite(t, 1), filepath.Join(t.TempDir(), "all.backup")
+	jobs := int(bytes)/(jobSize+b.overhead) + jobBatch
+	from := source{args: []string{file}, end: jobs}
+	old.move(b, 0, jobs, 0, 0)
+	if archived {
+		from = source{args: []string{old.dir, "--restore-at", "latest"}, first: jobs / 2, end: jobs + jobs/2}
+		kill := old.follow()
+		old.archived()
+		old.move(b, jobs, from.end, 0, from.first)
+		old.archived()
+		kill()
+		defer os.Remove(file)
+	}
+	old.trivet(0, "", "backup", "--output", file)
+	info, err := os.Stat(file)
+	if err != nil || info.Size() < bytes {
+		t.Fatalf("the backup is too small for this test: %+v, %v", info, err)
+	}
+	from.bytes = info.Size()
+	old.Nodes[0].Kill()
+	os.RemoveAll(old.Nodes[0].Dir)
+	return from
+}
+
+// restoreAndDrain makes a new cluster of a source, and takes all jobs. It reports its figures as attributes, which the
+// row volumes of test/bench reads.
+func restoreAndDrain(t *testing.T, b backlog, from source) {
+	s := confined(t, *volumeNodes, *volumeMiB)
+	timed := func(step func()) (seconds float64) {
+		began := time.Now()
+		step()
+		return time.Since(began).Seconds()
+	}
+	report := func(name string, figure float64) { t.Attr(name, fmt.Sprint(figure)) }
+	report("percent", 100*float64(from.bytes)/float64(int64(*volumeMiB)<<20))
+	report("restore-seconds", timed(func() {
+		if out, err := foundWithin(t, nodeMemory, s.Nodes[0], from.args...); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+	}))
+	os.RemoveAll(from.args[0])
+	report("start-seconds", timed(func() {
+		for _, n := range s.Nodes {
+			n.Start()
+		}
+		s.Settled()
+	}))
+	if last := s.Nodes[len(s.Nodes)-1]; last != s.Leader() { // so that the jobs come from a copy
+		s.trivet(0, "", "transfer-leader", last.Name)
+	}
+	// A client that pops nothing would count as a producer, whose writes go one by one on a full disk.
+	s.do("CONFIG SET worker-users default")
+	report("jobs-per-second", float64(from.end-from.first)/timed(func() { s.move(b, 0, 0, from.first, from.end) }))
+	c := s.Leader().Client()
+	defer c.Close()
+	if err := c.ConfigSet(t.Context(), "worker-users", "").Err(); err != nil {
+		t.Fatal(err)
+	}
+	s.Until("a job can be added", cluster.Patience, func(ctx context.Context) bool { return c.RPush(ctx, "new", job(0)).Err() == nil })
+	s.do("DBSIZE => 1")
+	s.SameState()
+}
+
+// TestFourFifths restores data whose backup has 80 % of the size of the volumes, and then takes all jobs.
+func TestFourFifths(t *testing.T) {
+	bytes := int64(*volumeMiB) << 20 * 4 / 5
+	for _, c := range []struct {
+		name     string
+		backlog  backlog
+		archived bool
+	}{{"list", listBacklog, false}, {"keys", keyBacklog, false}, {"archive-list", listBacklog, true}, {"archive-keys", keyBacklog, true}} {
+		t.Run(c.name, func(t *testing.T) { restoreAndDrain(t, c.backlog, newSource(t, c.backlog, bytes, c.archived)) })
 	}
 }
 
 // What does not fit is refused with the cause, and its space is freed.
 func TestTooLargeToFound(t *testing.T) {
+	const empty = 203 << 20 // what the log and the file system take
 	old := newSite(t, 1)
 	old.move(listBacklog, 0, 400_000, 0, 0)
 	n := confined(t, 1, 300).Nodes[0]
 	out, err := foundWithin(t, nodeMemory, n, old.backup())
-	if size, used := space(t, n.Dir); err == nil || !strings.Contains(string(out), "larger volumes") || used > fixedMiB<<20 {
+	if size, used := space(t, n.Dir); err == nil || !strings.Contains(string(out), "larger volumes") || used > empty {
 		t.Errorf("%d of %d bytes stay in use: %v: %s", used, size, err, out)
 	}
 
