@@ -40,6 +40,7 @@ func scenarios(o Options) []Scenario {
 		{[]string{"list", "memory", "rates", "restart", "disk"}, perJob(o.Size.jobs(), 200*time.Microsecond), measureList},
 		{[]string{"stream"}, perJob(o.Size.jobs(), 200*time.Microsecond), measureStream},
 		{[]string{"restore"}, perJob(o.BackupSize.jobs(), 400*time.Microsecond), measureRestore},
+		{[]string{"volumes"}, 10*time.Minute + perJob(o.BackupSize.jobs(), time.Millisecond), measureVolumes},
 		{[]string{"bullmq"}, perJob(o.Jobs, time.Millisecond), bullmq.measure},
 		{[]string{"rq"}, perJob(o.Jobs, 10*time.Millisecond), rq.measure},
 		{[]string{"rq1"}, perJob(o.Jobs, 4*time.Millisecond), rq1.measure},
