@@ -17,7 +17,7 @@ import (
 
 // Write implements server.Backend.
 func (n *Node) Write(ctx context.Context, db int, g *fsm.Group) ([]resp.Value, uint64, error) {
-	if n.external.standby.pending() {
+	if n.external.standby.pending() || n.firstVoter.waits() {
 		return nil, 0, server.ErrNoLeader
 	}
 	return n.replica.Write(ctx, db, g)

@@ -39,6 +39,9 @@ func Found(cfg Config, users acl.Import, load func(backup.Opener) (backup.Data, 
 	case !unused:
 		return done, fmt.Errorf("data directory %s is in use by a cluster, and nothing was changed: restore into an empty one", cfg.DataDir)
 	}
+	if err := dir.BeginFounding(); err != nil {
+		return done, err
+	}
 	data, err := load(backup.Into(cfg.DataDir, dir.Cold(), fsm.RestorablePinned(int(cfg.dataMemory())), catalogKeys()))
 	if err != nil {
 		return done, err
@@ -78,9 +81,10 @@ func saveFirstState(cfg *Config, dir *store.Dir, data backup.Data, asked acl.Imp
 func explainFounding(err error, cfg *Config) error {
 	switch {
 	case errors.Is(err, fsm.ErrTooMuchPinned):
-		return fmt.Errorf("the keys need more than the %d MB that this machine's memory has for them: give the nodes more", fsm.RestorablePinned(int(cfg.dataMemory()))>>20)
+		return fmt.Errorf("the pinned data, such as keys and sorted sets, need more than the %d MiB that a node with %d MiB of memory has for them: give the nodes more",
+			fsm.RestorablePinned(int(cfg.dataMemory()))>>20, cfg.dataMemory()>>20)
 	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
-		return fmt.Errorf("the data do not fit into %s: give the nodes larger volumes: %w", cfg.DataDir, err)
+		return fmt.Errorf("the data do not fit into %s: give the nodes larger volumes, of at least 2 GiB and 1.25 times the size of a backup: %w", cfg.DataDir, err)
 	}
 	return err
 }

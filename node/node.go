@@ -49,13 +49,14 @@ type Node struct {
 	auditor    *audit.Auditor
 	audited    *audited
 
-	backups   *backups
-	external  *external
-	users     *userSync
-	actions   *actionLog
-	passwords *passwordMonitor
-	status    *reporter
-	telemetry *telemetry.Exporter // nil if no collector is configured
+	backups    *backups
+	external   *external
+	firstVoter *firstVoter
+	users      *userSync
+	actions    *actionLog
+	passwords  *passwordMonitor
+	status     *reporter
+	telemetry  *telemetry.Exporter // nil if no collector is configured
 }
 
 // Open starts a node. It accepts clients at once, but they wait until the node is in a cluster with

@@ -47,7 +47,8 @@ func (n *Node) openStore() (err error) {
 	}
 	n.onClose(func() { n.dir.Close() })
 	n.onClose(n.runRepair)
-	return nil
+	n.firstVoter, err = openFirstVoter(&n.cfg, n.dir, func() []peer.Member { return n.group.Members() })
+	return err
 }
 
 // diskSpace measures the file system of the data directory.
@@ -178,7 +179,7 @@ func (n *Node) openServices() {
 	n.status = &reporter{
 		cfg: &n.cfg, addresses: n.addresses, stopping: &n.stopping, dir: n.dir, disk: n.disk, links: n.links,
 		replica: n.replica, group: n.group, membership: n.membership, health: n.health, backups: n.backups, users: n.users,
-		auditor: n.auditor, passwords: n.passwords, keyring: n.keyring, external: n.external, admission: n.front.Admission(),
+		auditor: n.auditor, passwords: n.passwords, keyring: n.keyring, external: n.external, firstVoter: n.firstVoter, admission: n.front.Admission(),
 		fullQueues: fullQueues{state: stateReader{n.replica, n.front, n.catalog, &n.stopping}, log: n.cfg.Log},
 	}
 	n.audited.Replica, n.audited.membership = n.replica, n.membership

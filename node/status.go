@@ -40,6 +40,7 @@ type reporter struct {
 	health     *health.Monitor
 	backups    *backups
 	external   *external
+	firstVoter *firstVoter
 	users      *userSync
 	passwords  *passwordMonitor
 	keyring    *peerauth.Keyring // may be nil
@@ -271,6 +272,8 @@ func (r *reporter) trouble() string {
 		return spec.ErrorID("no-leader").Text(since.Round(100 * time.Millisecond))
 	case !r.replica.Current():
 		return spec.ErrorID("node-behind").Text()
+	case r.firstVoter.waits():
+		return spec.ErrorID("restored-alone").Text()
 	case r.external.standby.pending():
 		return spec.ErrorID("link-loading").Text()
 	default:
@@ -299,6 +302,9 @@ func (r *reporter) conditions() []web.Condition {
 		{Name: "progress", OK: problem == "", Detail: problem},
 		{Name: "consistent", OK: !r.auditor.Diverged(), Detail: "the node has diverged from the cluster, and is getting a fresh copy of the data"},
 		{Name: "intact", OK: r.dir.StateDamage() == nil, Detail: "the node's data is damaged, and it is getting a fresh copy"},
+	}
+	if r.firstVoter.waits() {
+		conditions = append(conditions, web.Condition{Name: "copied", Detail: "the node was restored, and waits for others to copy its data"})
 	}
 	if r.cfg.StandbyOf != "" {
 		conditions = append(conditions, web.Condition{Name: "standby", OK: !r.external.standby.pending(), Detail: "the cluster is not a standby yet, which needs level 4"})

@@ -46,6 +46,9 @@ func (f *foundingFlags) run(cmd *cobra.Command, cfg node.Config) error {
 	}
 	saveMemory()
 	done, err := node.Found(cfg, userChoices[f.users], load)
+	if err != nil && cmd.Context().Err() != nil {
+		return errors.New("the restore was interrupted: run it again")
+	}
 	if err != nil {
 		return err
 	}

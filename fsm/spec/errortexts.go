@@ -48,6 +48,7 @@ var errorTexts = map[ErrorID]string{
 	// A node that cannot serve clients.
 	"node-loading":    "LOADING this node is loading its data; try again shortly",
 	"node-behind":     "LOADING this node is catching up with the cluster; try again shortly",
+	"restored-alone":  "LOADING this node was restored, and waits for others to copy its data",
 	"node-not-joined": "LOADING this node, …, has not joined a cluster yet",
 	"no-leader":       "LOADING the cluster has had no leader for …, as far as this node knows; it elects one as soon as a majority of the nodes can reach each other",
 	"leader-silent":   "LOADING the leader, …, has not answered in time",

@@ -31,7 +31,11 @@ func unborn(t testing.TB, nodes int) *site {
 // status, and a match for a regular expression in the output.
 func (s *site) found(status int, want string, args ...string) {
 	s.t.Helper()
-	n := s.Nodes[0]
+	s.foundAt(s.Nodes[0], status, want, args...)
+}
+
+func (s *site) foundAt(n *cluster.Node, status int, want string, args ...string) {
+	s.t.Helper()
 	out, errs, got := cluster.Run(s.t, append([]string{"serve", "--name", n.Name, "--data", n.Dir, "--bootstrap-expect", "1", "--restore"}, args...)...)
 	if got != status || !regexp.MustCompile(want).MatchString(out+errs) {
 		s.t.Fatalf("serve --restore %q: want status %d and %s, got %d:\n%s%s", args, status, want, got, out, errs)
@@ -98,6 +102,54 @@ func TestFoundFromBackup(t *testing.T) {
 	s.Settled()
 	s.SameState()
 	s.do("LLEN uploads => 161")
+}
+
+// Started after a restore that has failed, the nodes would be an empty cluster that looks healthy.
+func TestUnfinishedFound(t *testing.T) {
+	t.Parallel()
+	old := newSite(t, 1)
+	old.do("RPUSH mail a")
+	file, s := old.backup(), unborn(t, 1)
+	s.found(1, "missing.backup", filepath.Join(t.TempDir(), "missing.backup"))
+	n := s.Nodes[0]
+	n.Start()
+	s.Until("the node exits", cluster.Patience, func(context.Context) bool { return !n.Running() })
+	if log, _ := os.ReadFile(n.Log); !strings.Contains(string(log), "has not finished") {
+		t.Errorf("the node says: %s", log)
+	}
+	s.found(0, "restored 1 keys", file)
+	s.begin()
+	s.do("RPUSH mail b => 2")
+}
+
+// Nodes that were all restored are separate clusters, and none of them may take writes.
+func TestFoundOnEachNode(t *testing.T) {
+	t.Parallel()
+	old := newSite(t, 1)
+	old.do("RPUSH mail a")
+	file, s := old.backup(), unborn(t, 3)
+	for _, n := range s.Nodes {
+		s.foundAt(n, 0, "restored 1 keys", file)
+		n.Start()
+	}
+	for _, n := range s.Nodes {
+		c := n.Client()
+		defer c.Close()
+		s.Until(n.Name+" says why it waits", cluster.Patience, func(ctx context.Context) bool {
+			err := c.RPush(ctx, "mail", "b").Err()
+			if err == nil {
+				t.Fatalf("%s has taken a write", n.Name)
+			}
+			return strings.Contains(err.Error(), "was restored")
+		})
+	}
+	for _, n := range s.Nodes[1:] {
+		n.Kill()
+		os.RemoveAll(n.Dir)
+		n.Start()
+	}
+	s.Settled()
+	s.do("RPUSH mail b => 2")
 }
 
 func TestFoundTakesUsersOnlyIfAsked(t *testing.T) {

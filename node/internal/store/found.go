@@ -6,10 +6,29 @@ import (
 	"io"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/trivetdb/trivet/node/internal/vfs"
 )
 
 // firstTerm is that of a cluster's first state. Nobody campaigns in it.
 const firstTerm = 1
+
+// foundingName is a file that exists from the beginning of a restore until the new cluster has enough voters.
+const foundingName = "founding"
+
+// BeginFounding durably marks the directory as one that a restore fills.
+func (d *Dir) BeginFounding() error {
+	return vfs.Replace(d.files, d.at.join(foundingName), []byte("restore\n"))
+}
+
+// Founding reports whether the directory has that mark.
+func (d *Dir) Founding() (bool, error) {
+	mark, err := d.readFile(foundingName)
+	return mark != nil, err
+}
+
+// EndFounding removes the mark.
+func (d *Dir) EndFounding() error { return d.files.RemoveAll(d.at.join(foundingName)) }
 
 // Unused reports whether the node has neither data nor a vote. Unlike Fresh, it is true after an unfinished Found.
 func (d *Dir) Unused() (bool, error) {
