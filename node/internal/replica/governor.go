@@ -166,9 +166,9 @@ func (g *governor) due(bytes int) bool {
 func advise(err error, needs, cold int64) error {
 	const step = 256 << 20
 	enough := func(bytes int64) int64 { return (bytes*3/2 + step - 1) / step * step >> 20 }
-	used := err.(pressure.Exhausted).Used
-	needs = max(needs, used)
-	advice := fmt.Sprintf("it needs about %d MiB or more. Nothing is lost: start it with a memory limit of %d MiB", max(needs, used/16*17)>>20, enough(needs))
+	exhausted := err.(pressure.Exhausted)
+	needs = max(needs, exhausted.Used)
+	advice := fmt.Sprintf("it needs about %d MiB or more. Nothing is lost: start it with a memory limit of %d MiB", max(needs, exhausted.Ceiling/16*17)>>20, enough(needs))
 	if enough(needs+cold) > enough(needs) {
 		advice += fmt.Sprintf(", or %d MiB if the entry loads all cold data", enough(needs+cold))
 	}

@@ -68,7 +68,7 @@ func NodeProblems(s server.ClusterStatus) error {
 		errs = append(errs, errors.New("no reads or writes are answered, because too many voters are down or have no disk space to catch up: start them, or enlarge their volumes"))
 	}
 	if names := s.Node.Strangers; len(names) > 0 {
-		errs = append(errs, fmt.Errorf("there are two clusters: %s is in one, and %s in another. Both may have accepted writes. Back up the one that you give up, then restart its nodes with empty data directories", s.Node.Name, strings.Join(names, ", ")))
+		errs = append(errs, fmt.Errorf("there are two clusters or more: %s is in one, but not %s. Each may have accepted writes. Back up those that you give up, then restart their nodes with empty data directories", s.Node.Name, strings.Join(names, ", ")))
 	}
 	var disputed []string
 	for _, m := range s.Members {
