@@ -65,7 +65,7 @@ func TestProblemsOfMembership(t *testing.T) {
 	voter := server.Member{Name: "n1", Alive: true, Voter: true}
 	for want, s := range map[string]server.ClusterStatus{
 		"n2 is new":          {Members: []server.Member{voter, {Name: "n2", Alive: true}}},
-		"n2, n3 in another.": {Members: []server.Member{voter}, Node: server.Status{Strangers: []string{"n2", "n3"}}},
+		"but not n2, n3.": {Members: []server.Member{voter}, Node: server.Status{Strangers: []string{"n2", "n3"}}},
 	} {
 		s.Node.LeaderID = "n1"
 		if err := admin.Problems(s); err == nil || !strings.Contains(err.Error(), want) {
