@@ -5,22 +5,22 @@ import (
 	"log/slog"
 	"sync/atomic"
 
-	"github.com/trivetdb/trivet/node/internal/peer"
+	"github.com/trivetdb/trivet/node/internal/consensus"
 	"github.com/trivetdb/trivet/node/internal/store"
 )
 
 // A firstVoter keeps a restored node from taking writes until a majority of the expected nodes are voters. Until then a
 // write would be on one disk only, and each of the others may have been restored too, as a cluster of its own.
 type firstVoter struct {
-	dir     *store.Dir
-	expect  int
-	members func() []peer.Member
-	log     *slog.Logger
-	alone   atomic.Bool
+	dir    *store.Dir
+	expect int
+	log    *slog.Logger
+	group  atomic.Pointer[consensus.Group] // nil until Raft runs
+	alone  atomic.Bool
 }
 
 // openFirstVoter fails if a restore into the directory has not finished. The node would begin an empty cluster.
-func openFirstVoter(cfg *Config, dir *store.Dir, members func() []peer.Member) (*firstVoter, error) {
+func openFirstVoter(cfg *Config, dir *store.Dir) (*firstVoter, error) {
 	founding, err := dir.Founding()
 	if err != nil {
 		return nil, err
@@ -32,8 +32,11 @@ func openFirstVoter(cfg *Config, dir *store.Dir, members func() []peer.Member) (
 	if founding && unused {
 		return nil, fmt.Errorf("a restore into data directory %s has not finished: run it again, or empty the directory to start without that data", cfg.DataDir)
 	}
-	f := &firstVoter{dir: dir, expect: cfg.BootstrapExpect, members: members, log: cfg.Log}
+	f := &firstVoter{dir: dir, expect: cfg.BootstrapExpect, log: cfg.Log}
 	f.alone.Store(founding)
+	if founding && f.expect > 1 {
+		f.log.Info("this node was restored, and takes writes once a majority of the nodes are voters", "bootstrap_expect", f.expect)
+	}
 	return f, nil
 }
 
@@ -42,7 +45,7 @@ func (f *firstVoter) waits() bool {
 	if !f.alone.Load() {
 		return false
 	}
-	if voters, _ := peer.CountVoters(f.members(), func(peer.Member) bool { return true }); voters <= f.expect/2 {
+	if group := f.group.Load(); group == nil || group.Voters() <= f.expect/2 {
 		return true
 	}
 	if f.alone.Swap(false) {

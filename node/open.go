@@ -47,7 +47,7 @@ func (n *Node) openStore() (err error) {
 	}
 	n.onClose(func() { n.dir.Close() })
 	n.onClose(n.runRepair)
-	n.firstVoter, err = openFirstVoter(&n.cfg, n.dir, func() []peer.Member { return n.group.Members() })
+	n.firstVoter, err = openFirstVoter(&n.cfg, n.dir)
 	return err
 }
 
@@ -126,6 +126,7 @@ func (n *Node) openReplica() (err error) {
 		Observer: n.auditor, Views: n.views, Compute: c.Host.Compute, Timing: replica.Timing(c.Timing), SkipEntries: c.SkipEntries,
 		SnapshotBytes: c.snapshotBytes(), MaxMemory: maxMemory, QueueLimits: fsm.FormatQueueLimits(fsm.ReadQueueLimits(c.QueueLimits)),
 		KeyLayouts: layouts.All().String(), KeyFilter: catalogKeys(), Memory: c.dataMemory(), DiskFull: n.disk.Full,
+		Closed: n.firstVoter.waits,
 	}
 	recovery := membership.Recovery{
 		Token: c.Recover, Dir: n.dir, Peers: n.links.peers, Log: c.Log,
@@ -143,6 +144,7 @@ func (n *Node) openReplica() (err error) {
 		return err
 	}
 	n.group = n.replica.Group()
+	n.firstVoter.group.Store(n.group)
 	n.links.group.Store(n.group)
 	n.onClose(n.replica.Close)
 	return nil

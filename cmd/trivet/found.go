@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"os"
 	"strings"
 	"time"
 
@@ -68,6 +69,9 @@ func (f *foundingFlags) loader(cmd *cobra.Command) (func(backup.Opener) (backup.
 			return nil, usage.Errorf("%s is a directory: name a backup, or an archive's moment with --restore-at; trivet restore %[1]s lists them", display.Escape(f.source))
 		}
 		return func(open backup.Opener) (backup.Data, error) { return openBackup(cmd, f.source, open) }, nil
+	}
+	if info, err := os.Stat(f.source); err == nil && !info.IsDir() {
+		return nil, usage.Errorf("%s is a backup, which has only one moment: remove --restore-at", display.Escape(f.source))
 	}
 	_, a, err := openArchive(cmd, f.source)
 	if err != nil {

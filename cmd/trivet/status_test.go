@@ -64,7 +64,7 @@ func TestProblemsWithoutQuorum(t *testing.T) {
 func TestProblemsOfMembership(t *testing.T) {
 	voter := server.Member{Name: "n1", Alive: true, Voter: true}
 	for want, s := range map[string]server.ClusterStatus{
-		"n2 is new":          {Members: []server.Member{voter, {Name: "n2", Alive: true}}},
+		"n2 is new":       {Members: []server.Member{voter, {Name: "n2", Alive: true}}},
 		"but not n2, n3.": {Members: []server.Member{voter}, Node: server.Status{Strangers: []string{"n2", "n3"}}},
 	} {
 		s.Node.LeaderID = "n1"

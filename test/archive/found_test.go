@@ -86,6 +86,7 @@ func TestFoundFromBackup(t *testing.T) {
 	}
 	s.found(1, "remove --max-level", file, "--max-level", "4")
 	s.found(2, "--restore-at", filepath.Dir(file))
+	s.found(2, "remove --restore-at", file, "--restore-at", "latest")
 	s.found(0, "restored 3 keys", file)
 	if len(s.segments()) == 0 {
 		t.Error("the jobs are in no segment")
@@ -122,30 +123,63 @@ func TestUnfinishedFound(t *testing.T) {
 	s.do("RPUSH mail b => 2")
 }
 
-// Nodes that were all restored are separate clusters, and none of them may take writes.
-func TestFoundOnEachNode(t *testing.T) {
+// refusesWrites waits until a node refuses a write in such words.
+func (s *site) refusesWrites(n *cluster.Node, words string) {
+	c := n.Client()
+	defer c.Close()
+	s.Until(n.Name+" says "+words, cluster.Patience, func(ctx context.Context) bool {
+		err := c.RPush(ctx, "mail", "refused").Err()
+		if err == nil {
+			s.t.Fatalf("%s has taken a write", n.Name)
+		}
+		return strings.Contains(err.Error(), words)
+	})
+}
+
+// Nodes that were each restored are separate clusters. None of them may take writes, or get the vote of a new node.
+func TestFoundOnSeveralNodes(t *testing.T) {
 	t.Parallel()
 	old := newSite(t, 1)
 	old.do("RPUSH mail a")
 	file, s := old.backup(), unborn(t, 3)
-	for _, n := range s.Nodes {
+	for _, n := range s.Nodes[:2] {
 		s.foundAt(n, 0, "restored 1 keys", file)
 		n.Start()
 	}
-	for _, n := range s.Nodes {
-		c := n.Client()
-		defer c.Close()
-		s.Until(n.Name+" says why it waits", cluster.Patience, func(ctx context.Context) bool {
-			err := c.RPush(ctx, "mail", "b").Err()
-			if err == nil {
-				t.Fatalf("%s has taken a write", n.Name)
-			}
-			return strings.Contains(err.Error(), "was restored")
-		})
+	for _, n := range s.Nodes[:2] {
+		s.refusesWrites(n, "was restored")
 	}
-	for _, n := range s.Nodes[1:] {
-		n.Kill()
-		os.RemoveAll(n.Dir)
+	second, empty := s.Nodes[1], s.Nodes[2]
+	empty.Arg("--join", s.Nodes[0].Gossip+","+second.Gossip)
+	empty.Start()
+	s.Until("the new node says why it waits", cluster.Patience, func(context.Context) bool {
+		log, _ := os.ReadFile(empty.Log)
+		return strings.Contains(string(log), "are in different clusters")
+	})
+	second.Kill()
+	os.RemoveAll(second.Dir)
+	second.Start()
+	s.Settled()
+	s.do("RPUSH mail b => 2")
+}
+
+func TestFoundWaitsForMajority(t *testing.T) {
+	t.Parallel()
+	old := newSite(t, 1)
+	old.do("RPUSH mail a")
+	s := unborn(t, 5)
+	s.found(0, "restored 1 keys", old.backup())
+	s.Nodes[0].Start()
+	s.Nodes[1].Start()
+	c := s.Nodes[1].Client()
+	defer c.Close()
+	s.Until("the second node has the data", cluster.Patience, func(ctx context.Context) bool { return c.LLen(ctx, "mail").Val() == 1 })
+	s.Until("status fails with the reason", cluster.Patience, func(context.Context) bool {
+		out, errs, status := cluster.Run(t, "status", "--addr", s.Nodes[1].Redis)
+		return status == 1 && strings.Contains(out+errs, "was restored")
+	})
+	s.refusesWrites(s.Nodes[1], "LOADING")
+	for _, n := range s.Nodes[2:] {
 		n.Start()
 	}
 	s.Settled()

@@ -64,6 +64,10 @@ func (s *ClusterStatus) Diagnose() (found []Problem) {
 				fmt.Sprintf("the cluster has lost acknowledged writes, and %s has kept its data from before in %q", m.Name, m.Dropped),
 				`a voter has probably run on an older copy of its data directory; restore the jobs that you need from that file with "trivet restore --queue NAME", then run "trivet dropped delete" with its path on ` + m.Name})
 		}
+		if m.Restored {
+			found = append(found, Problem{CheckProducers, true, "all writes are refused, because " + m.Name + " was restored and too few nodes have copied its data",
+				"start the other nodes with empty data directories, or wait until they are voters"})
+		}
 		if m.DiskFull && !m.Stranded {
 			found = append(found, Problem{CheckDisks, true, "the node " + m.Name + " has a full disk", "drain queues, free some space, or enlarge it"})
 		}

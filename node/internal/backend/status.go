@@ -44,6 +44,8 @@ type Member struct {
 	Damaged bool `json:"damaged,omitempty"`
 	// Dropped is the path, on its machine, of the oldest backup that it has made of committed writes which the cluster has lost; "" for none.
 	Dropped string `json:"dropped,omitempty"`
+	// Restored says that it has begun its cluster with a restore, and refuses writes until enough others are voters.
+	Restored bool `json:"restored,omitempty"`
 	// BusyMillis is how long it has been applying its current log entry; 0 for less than a second.
 	BusyMillis int64 `json:"busy_ms"`
 	Usage

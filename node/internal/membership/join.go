@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/trivetdb/trivet/node/gossip"
 	"github.com/trivetdb/trivet/node/internal/backend"
 	"github.com/trivetdb/trivet/node/internal/consensus"
 	"github.com/trivetdb/trivet/node/internal/peer"
@@ -36,12 +37,13 @@ func (m *Membership) join(ctx context.Context, known uint64) (found bool) {
 	var refusals []string
 	var rejection string
 	defer func() { m.rejection.Store(rejection) }()
-	for _, p := range m.cfg.Gossip.Peers() {
-		if !p.Alive || !p.Member {
-			continue
-		}
+	members := slices.DeleteFunc(slices.Clone(m.cfg.Gossip.Peers()), func(p gossip.Peer) bool { return !p.Alive || !p.Member })
+	for _, p := range members {
 		found = true
-		err := m.joinThrough(ctx, p.Peer, q)
+		err := checkOneCluster(q, members)
+		if err == nil {
+			err = m.joinThrough(ctx, p.Peer, q)
+		}
 		if err == nil {
 			m.refusal.Store("")
 			rejection = ""
@@ -58,6 +60,24 @@ func (m *Membership) join(ctx context.Context, known uint64) (found bool) {
 		m.cfg.Log.Warn("cannot join yet; trying again", "err", why)
 	}
 	return found
+}
+
+// checkOneCluster keeps a new node from choosing between clusters at its join addresses. It could give a quorum to
+// the one with the wrong data.
+func checkOneCluster(q JoinRequest, members []gossip.Peer) error {
+	var names []string
+	clusters := map[string]bool{}
+	for _, p := range members {
+		if p.Target && p.Cluster != "" {
+			names = append(names, p.Name)
+			clusters[p.Cluster] = true
+		}
+	}
+	if q.Cluster != "" || len(clusters) < 2 {
+		return nil
+	}
+	slices.Sort(names)
+	return fmt.Errorf("%s are in different clusters: stop the nodes whose data you give up, and empty their data directories", strings.Join(names, ", "))
 }
 
 func (m *Membership) joinThrough(ctx context.Context, addr string, q JoinRequest) error {

@@ -57,6 +57,7 @@ type forwarder struct {
 	await     func(ctx context.Context, index uint64) error // until the entry is applied here
 	call      peer.Client
 	log       *slog.Logger
+	closed    func() bool // see Config.Closed
 
 	// Only send uses these, for one batch at a time.
 	late  time.Time  // when this node last failed to apply its own batch in time
@@ -99,6 +100,9 @@ func (f *forwarder) serve(ctx context.Context, body []byte, kind byte) []byte {
 	}
 	if err != nil {
 		f.log.Error("refused invalid writes from another node, which would have crashed every node: please report this bug", "origin", b.Origin.ID, "err", err)
+		return []byte{replyNotProposed}
+	}
+	if f.closed != nil && f.closed() {
 		return []byte{replyNotProposed}
 	}
 	o := f.submit(ctx, &b, kind == peer.CallBatchSync)

@@ -20,7 +20,7 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-// Config is what a Replica needs. All fields but Observer, Compute and SkipEntries are required.
+// Config is what a Replica needs. All fields but Observer, Compute, Closed and SkipEntries are required.
 type Config struct {
 	// Consensus also has the replica's directory, log and way to other nodes.
 	Consensus consensus.Config
@@ -40,6 +40,7 @@ type Config struct {
 	Memory        int64  // of this node, in bytes; what does not fit into a share of it is evicted
 
 	KeyFilter fsm.KeyFilter // chooses the keys for Search
+	Closed    func() bool   // whether this node, as the leader, refuses the writes of other nodes
 	DiskFull  func() bool   // whether the disk counts as full; see store.Dir.Full
 }
 
@@ -114,7 +115,7 @@ func Open(cfg Config) (*Replica, error) {
 	})
 	c.Dir.OnDeferredSync(r.sequencer.synced)
 	r.reader = newReader(r.group, r.machine, r.sync, c.Call, c.Router, cfg.Timing, &r.delay)
-	r.forwarder = &forwarder{group: r.group, machine: r.machine, sequencer: r.sequencer, await: r.reader.awaitApplied, call: c.Call, log: c.Log}
+	r.forwarder = &forwarder{closed: cfg.Closed, group: r.group, machine: r.machine, sequencer: r.sequencer, await: r.reader.awaitApplied, call: c.Call, log: c.Log}
 	r.forwarder.register(c.Router)
 	r.proposer = newProposer(proposerConfig{
 		origin: r.origin, leaders: r.leaders, timing: cfg.Timing, delay: &r.delay,
