@@ -108,4 +108,10 @@ var (
 	PagedKeys     = since(6, writes, "Keys move to disk too, so one whose value is short or may be on disk counts 10 bytes toward the pinned limit.")
 
 	PartialDigests = since(6, nodes, "With over a million keys, each round of the audit compares a part of them.")
+
+	MoreDatabases      = since(6, nodes, "The setting `databases` can be raised to 256.")
+	DatabaseQuotas     = since(6, nodes, "A database can have a quota, and a policy for evicting its own keys.")
+	UserDatabases      = since(6, nodes, "ACL rules can confine a user to some databases.")
+	ConfiguredSettings = since(6, nodes, "The leader puts the settings of its configuration into the log.")
+	SubscriberCounts   = since(6, nodes, "PUBLISH counts the subscribers of all nodes.")
 )
