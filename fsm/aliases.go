@@ -20,14 +20,17 @@ import (
 // A Message was published by an entry. Each node delivers it to its own subscribers, in the order of the log.
 type Message = notify.Message
 
-// Databases is the number of databases that SELECT reaches.
-const Databases = keyspace.Databases
+// A cluster has FirstDatabases until its setting is raised, and Databases at most. See Settings.Databases.
+const FirstDatabases, Databases = keyspace.FirstDatabases, keyspace.Databases
 
 // Settings are the values of CONFIG SET, the same on all nodes.
 type Settings = settings.Settings
 
-// MemoryFlag is the setting with the leader's --max-memory, so that all nodes use the same limit.
-const MemoryFlag = settings.MemoryFlag
+// Configured are the settings that a node's own configuration gives.
+type Configured = settings.Configured
+
+// SettingNames returns the names of all settings that CONFIG SET changes.
+func SettingNames() []string { return settings.Names() }
 
 // NodeMemory is the setting with the memory of the cluster's smallest member, in bytes.
 const NodeMemory = settings.NodeMemory

@@ -90,6 +90,7 @@ func (s *State) applyEntry(a *applying, index uint64, e Entry) ([]Result, error)
 	s.steps = a.spent
 	if err == nil {
 		s.sweep.End()
+		s.store.Quotas().Evict()
 		s.store.Policy().Evict()
 		err = s.serveWaiters(a)
 	}

@@ -60,7 +60,7 @@ func TestRestoreOverFullCluster(t *testing.T) {
 
 		// The entry has a write before the restore, and one after it that is rolled back.
 		sendParts(m, backup)
-		old, freed := weak.Make(fsmtest.StoreOf(m.State).Keys.DBs[0].Get([]byte("done"))), false
+		old, freed := weak.Make(fsmtest.StoreOf(m.State).Keys.DBs.At(0).Get([]byte("done"))), false
 		store.onRead = func() {
 			if m.State.Keys() == 0 && !freed {
 				runtime.GC()

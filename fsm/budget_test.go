@@ -229,7 +229,7 @@ func TestMemoryLimit(t *testing.T) {
 		{"0", 100, 256}, {"1gb", 0, 256}, {"1gb", 30, 492}, {"1gb", 300, 312}, {"1gb", 9000, 256}, {"256mb", 0, 128}, {"64gb", 1000, 8256},
 	} {
 		m := backlogMachine(t, c.node)
-		fsmtest.StoreOf(m.State).Keys.DBs[0].Bytes = c.data << 20
+		fsmtest.StoreOf(m.State).Keys.DBs.Open(0).Bytes = c.data << 20
 		if got := fsmtest.StoreOf(m.State).NewTx(false).MemoryLimit() >> 20; got != c.want {
 			t.Errorf("nodes of %s with %d MiB of data: %d MiB, want %d", c.node, c.data, got, c.want)
 		}
@@ -243,7 +243,7 @@ func TestSignalsAreBounded(t *testing.T) {
 	for i := range 2 * exec.MaxSignals {
 		fsmtest.StoreOf(s).AddSignal(fsm.Signal{Key: strconv.Itoa(i % 2)})
 	}
-	if got := s.TakeSignals(); len(got) != exec.MaxSignals+fsm.Databases || got[len(got)-1] != (fsm.Signal{DB: fsm.Databases - 1, All: true}) {
+	if got := s.TakeSignals(); len(got) != exec.MaxSignals+fsm.FirstDatabases || got[len(got)-1] != (fsm.Signal{DB: fsm.FirstDatabases - 1, All: true}) {
 		t.Errorf("%d signals, the last is %+v", len(got), got[len(got)-1])
 	}
 }

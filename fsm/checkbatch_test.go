@@ -47,7 +47,7 @@ func TestCheckBody(t *testing.T) {
 	for i := range n {
 		c := g.Row(spec.Read | spec.Write | spec.Logged)
 		args, typed := g.Args(c)
-		body := fsmtest.GroupOf(c, args, typed).Append(nil, g.IntN(fsm.Databases))
+		body := fsmtest.GroupOf(c, args, typed).Append(nil, g.IntN(fsm.FirstDatabases))
 		if err := fsm.CheckBody(body, fsm.NewestLevel); err != nil {
 			t.Fatalf("%q: %v", args, err)
 		}

@@ -144,6 +144,8 @@ func (s *State) Footprint() Footprint {
 // A Hold says what sessions have to hold back. They act on that, and the state does not. The zero value holds nothing back.
 type Hold struct {
 	Reserve Reserve
+	// FullDatabases has the reserves of those that are beyond their quotas. It must not be changed.
+	FullDatabases map[int]Reserve
 	// InTransit is the bytes of jobs that a scheduler has taken at once, and is about to put back.
 	InTransit int64
 	// FullPops are the sizes of pops that have to wait for others to be confirmed.
@@ -155,9 +157,17 @@ type Hold struct {
 // A Reserve is the space that a full cluster keeps for workers.
 type Reserve = limits.Reserve
 
+// ReserveOf returns the reserve that applies in a database: its own or the cluster's, whichever is used more.
+func (h Hold) ReserveOf(db int) Reserve {
+	if own, full := h.FullDatabases[db]; full && (h.Reserve.Size == 0 || own.Used > h.Reserve.Used) {
+		return own
+	}
+	return h.Reserve
+}
+
 // Hold returns the present Hold.
 func (s *State) Hold() Hold {
-	h := Hold{Reserve: s.store.Shortage.Reserve(s.store.Gauges()), InTransit: s.store.Transit.Bytes}
+	h := Hold{Reserve: s.store.Shortage.Reserve(s.store.Gauges()), FullDatabases: s.DatabaseReserves(), InTransit: s.store.Transit.Bytes}
 	if pops := &s.store.Deliveries; FeatureClientShares.On(s.store.Level) {
 		h.FullPops, h.PendingPops = pops.Full(len(pops.List), &s.store), pops.Pending(&s.store)
 	}

@@ -13,7 +13,7 @@ import (
 // it uses DB, Now, Seed, Light, Interrupter, Interpreter and Calls.
 func (s *State) DryRun(g *Group, r Request) (replies []resp.Value) {
 	st := &s.store
-	if st.Follows() || st.Full() || st.Shortage.Active() || st.Settings.Misses() {
+	if st.Follows() || st.Full() || st.Shortage.Active() || st.Quotas().Reserve(r.DB).Size > 0 || st.Settings.Misses() {
 		return nil
 	}
 	defer func() {

@@ -145,7 +145,7 @@ func TestExpiryKeepsUp(t *testing.T) {
 		{
 			func(i, at string) []string { return []string{"HSETEX", "h", "PXAT", at, "FIELDS", "1", i, "v"} },
 			func(m *fsmtest.Machine) int {
-				return hash.In(new(fsm.Tx), fsmtest.StoreOf(m.State).Keys.DBs[0].Get([]byte("h"))).Hash.Size() - 1
+				return hash.In(new(fsm.Tx), fsmtest.StoreOf(m.State).Keys.DBs.At(0).Get([]byte("h"))).Hash.Size() - 1
 			},
 		},
 		{

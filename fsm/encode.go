@@ -18,7 +18,7 @@ import (
 //	index(8) now(8)
 //	n { id(8) life(4) seq(v) n(v) { reply(s) } }    origins by id
 //	{ mark(1) section }                             see sections; empty ones are left out
-//	{ db+1(1) n(v) { key(s) kind(1) ExpireAt(8) rev(v) value } } 0(1)    see ScheduleDB, JobsDB
+//	{ db n(v) { key(s) kind(1) ExpireAt(8) rev(v) value } } 0(1)    see keyspace/databases.go
 //	crc32c(4) of all before
 //
 // where v is a varint, s a string after its length as a varint, and a number in

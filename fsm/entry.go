@@ -44,7 +44,7 @@ var ErrNewer = level.ErrNewer
 //
 //	entry    format(1) crc32c(4) time(8) seed(8) n(v) { batch }
 //	batch    id(8) life(4) seq(v) size(v) { group }
-//	group    db(1) [ work-limit(v) ] n(v) { command }            see atomicGroup
+//	group    db(1) [ work-limit(v) ] [ flags(1) [ db(1) ] ] n(v) { command }    see atomicGroup
 //	command  n(v) { size<<1 + typed(v) argument }                the name first
 //
 // in the notation of stateMagic. Logs of older versions are read again after an upgrade, so
@@ -187,6 +187,7 @@ const (
 	neighbourGroup = 0x10
 	holdGroup      = 0x20
 	noPopsGroup    = 0x40
+	wideGroup      = 0x80 // a byte with the database follows, and the first byte has none
 )
 
 // Len returns the number of commands.
@@ -255,13 +256,14 @@ func (g *Group) part(buf []byte, n int) *Group {
 }
 
 // MaxGroupHeader is the most bytes that Append adds to the Size of a group without a WorkLimit.
-const MaxGroupHeader = 2 + binary.MaxVarintLen64
+const MaxGroupHeader = 3 + binary.MaxVarintLen64
 
-// Append encodes the group after dst, for a session in the given database.
+// Append encodes the group after dst, for a session in the given database. One beyond FirstDatabases needs level 6.
 func (g *Group) Append(dst []byte, db int) []byte {
-	head := byte(db) | flag(g.Atomic, atomicGroup) | flag(g.Worker, workerGroup)
+	wide := db >= FirstDatabases
+	head := flag(!wide, byte(db)) | flag(g.Atomic, atomicGroup) | flag(g.Worker, workerGroup)
 	more := flag(g.Reserve, reserveGroup) | flag(g.Starts, startGroup) | flag(g.Waits, waitGroup) | flag(g.Brief, briefGroup) |
-		flag(g.Neighbour, neighbourGroup) | flag(g.Holds, holdGroup) | flag(g.NoPops, noPopsGroup)
+		flag(g.Neighbour, neighbourGroup) | flag(g.Holds, holdGroup) | flag(g.NoPops, noPopsGroup) | flag(wide, wideGroup)
 	head |= flag(more != 0, moreFlags)
 	if g.WorkLimit > 0 {
 		dst = binary.AppendUvarint(append(dst, head|limitedGroup), uint64(g.WorkLimit))
@@ -270,6 +272,9 @@ func (g *Group) Append(dst []byte, db int) []byte {
 	}
 	if more != 0 {
 		dst = append(dst, more)
+	}
+	if wide {
+		dst = append(dst, byte(db))
 	}
 	dst = binary.AppendUvarint(dst, uint64(g.n))
 	return append(dst, g.buf...)
@@ -311,11 +316,14 @@ func (d *decoder) group(at uint64) (h groupHeader, commands uint64) {
 		h.waits, h.brief, h.Neighbour = more&waitGroup != 0, more&briefGroup != 0, more&neighbourGroup != 0
 		h.Holds = more&holdGroup != 0 && level.Permits.On(at)
 		h.noPops = more&noPopsGroup != 0 && level.Drains.On(at)
+		if more&wideGroup != 0 && level.MoreDatabases.On(at) {
+			h.db = int(d.byte())
+		}
 	}
-	if commands = d.uvarint(); head >= Databases {
+	if commands = d.uvarint(); head >= FirstDatabases || head > 0 && h.db > 0 {
 		d.fail()
 	}
-	h.db = int(head)
+	h.db += int(head)
 	return h, commands
 }
 

@@ -116,7 +116,7 @@ func TestApplyRefusesWhatItDoesNotKnow(t *testing.T) {
 	}{
 		"command":   {unknown.Append(nil, 0), fsm.ErrNewer},
 		"arity":     {fsmtest.GroupOf(fsm.Lookup("GET"), fsmtest.Bulks("GET"), nil).Append(nil, 0), fsm.ErrNewer},
-		"database":  {fsmtest.GroupOf(fsm.Lookup("DEL"), fsmtest.Bulks("DEL", "k"), nil).Append(nil, fsm.Databases), fsm.ErrDamaged},
+		"database":  {[]byte{0x11, 0x80, 20, 0}, fsm.ErrDamaged},
 		"end":       {[]byte{0, 1, 2}, fsm.ErrDamaged},
 		"no name":   {[]byte{0, 1, 0}, fsm.ErrDamaged},
 		"many args": {append([]byte{0, 1}, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x7f), fsm.ErrDamaged},

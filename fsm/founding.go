@@ -33,6 +33,7 @@ func (f *Frozen) Found(users acl.Import) {
 	s.Users = acl.NewUsers().Imported(s.Users, users)
 	s.Loading, s.Large, s.Skipped = nil, nil, nil
 	s.Shortage, s.Transit, s.Allowance = limits.Shortage{}, limits.Transit{}, limits.Allowance{}
+	s.FullDatabases = nil
 	for _, name := range []string{protectedMode, settings.DiskFull} {
 		s.Settings = settings.With(s.Settings, [][]byte{[]byte(name), []byte(settings.Unset)})
 	}

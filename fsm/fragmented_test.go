@@ -101,7 +101,7 @@ func TestRandomReplicas(t *testing.T) {
 // The commands work on copies, which have the layout of their originals.
 func TestFragmentedValues(t *testing.T) {
 	t.Parallel()
-	const originalsDB = fsm.Databases - 1
+	const originalsDB = fsm.FirstDatabases - 1
 	r := newReplicas(t, fsm.NewestLevel)
 	w := newWorkload(t, func(c *fsm.Command) bool { // these would drop the originals, or refuse the copies
 		return c.Name == "FLUSHALL" || c.Name == "SWAPDB" || c.Name == "LOAD|END" || c.Name == "SETTINGS|SET" || c.Name == "SIMPLEDB|FLUSHALL"

@@ -33,8 +33,8 @@ func (f *Frozen) Release() { f.keys.Release() }
 // Keys returns the number of keys of all databases, including expired ones that are not
 // removed yet.
 func (f *Frozen) Keys() (n int) {
-	for db := range f.keys.DBs[:Databases] {
-		n += f.keys.DBs[db].Len()
+	for _, k := range f.keys.DBs.Visible {
+		n += k.Len()
 	}
 	return n
 }
@@ -51,8 +51,8 @@ func (f *Frozen) Lasting() int64 {
 // LastingKeys yields the names of the keys that Lasting counts.
 func (f *Frozen) LastingKeys(yield func(string) bool) {
 	holdsJob := f.keys.Keyspace().JobKeys.HoldsJob
-	for db := range f.keys.DBs {
-		for o := range f.keys.DBs[db].All() {
+	for _, k := range f.keys.DBs.All {
+		for o := range k.All() {
 			if (o.ExpireAt() == 0 || holdsJob(o.Key)) && !yield(o.Key) {
 				return
 			}

@@ -141,7 +141,7 @@ func FuzzRestore(f *testing.F) {
 		if v := m.Do(1, "RESTORE", "again", "0", first.Str); v.IsError() || m.Do(1, "DUMP", "again").Str != first.Str {
 			t.Fatalf("what DUMP answers is not what it was: %v", v)
 		}
-		if elems, bytes := keys.DumpSize(fsmtest.StoreOf(m.State).Keys.DBs[0].Get([]byte("k"))); len(first.Str) > bytes+elems*elements.MaxPacked {
+		if elems, bytes := keys.DumpSize(fsmtest.StoreOf(m.State).Keys.DBs.At(0).Get([]byte("k"))); len(first.Str) > bytes+elems*elements.MaxPacked {
 			t.Fatalf("a dump of %d bytes where %d were charged for", len(first.Str), bytes)
 		}
 	})

@@ -63,7 +63,7 @@ func TestLargeKept(t *testing.T) {
 		if words[0] != "SET" {
 			continue
 		}
-		kept := fsmtest.StoreOf(s.Machines[0].State).Keys.DBs[0].Get([]byte(words[1])).Str
+		kept := fsmtest.StoreOf(s.Machines[0].State).Keys.DBs.At(0).Get([]byte(words[1])).Str
 		first, at := uintptr(unsafe.Pointer(&got[0])), uintptr(unsafe.Pointer(unsafe.StringData(kept)))
 		if in := first <= at && at < first+uintptr(len(got)); in != (words[1] == "most") {
 			t.Errorf("%s: kept in the parts: %v", words[1], in)

@@ -139,6 +139,7 @@ func loadEnd(tx *Tx, args [][]byte) resp.Value {
 	}
 	if tx.Has(level.FullRestores) && !merges { // a shortage of the new data has a headroom of its own
 		clear(tx.Store().Shortage.Base[:])
+		tx.Store().FullDatabases = nil
 		tx.Store().BeginEntry()
 	}
 	tx.Store().Loading = &exec.Restore{ID: l.ID, At: tx.Store().Now, Done: true}
@@ -162,7 +163,9 @@ func decodeParts(tx *Tx, space keyspace.Space, how []byte) (_ *State, fail resp.
 		tx.Fault = fmt.Errorf("a state that was restored: %w", err)
 		return nil, resp.Nil
 	case !tx.Has(level.NewerValues) && from.holds((*keyspace.Object).HasNewerValue),
-		!tx.Has(level.NewestValues) && (from.store.Functions.Len(true) > 0 || from.holds(isExtendedStream)):
+		!tx.Has(level.NewestValues) && (from.store.Functions.Len(true) > 0 || from.holds(isExtendedStream)),
+		!tx.Has(level.MoreDatabases) && from.Settings().Databases() > FirstDatabases,
+		!tx.Has(level.DatabaseQuotas) && from.Settings().Quotas() != nil:
 		return nil, errLoadLevel
 	case tx.Has(level.KeptLibraries) && !overKeys(tx, how) && !from.store.Functions.Covers(&s.Functions):
 		return nil, errLoadLibraries
@@ -172,8 +175,8 @@ func decodeParts(tx *Tx, space keyspace.Space, how []byte) (_ *State, fail resp.
 
 // holds reports whether match is true for any of the state's objects.
 func (s *State) holds(match func(*keyspace.Object) bool) bool {
-	for i := range s.store.Keys.DBs {
-		for o := range s.store.Keys.DBs[i].All() {
+	for _, k := range s.store.Keys.DBs.All {
+		for o := range k.All() {
 			if match(o) {
 				return true
 			}
@@ -210,9 +213,12 @@ func replaceData(s *exec.Store, from *State) {
 	if level.KeyLayouts.On(s.Level) {
 		from.store.Settings = settings.KeepLayouts(s.Settings, from.store.Settings)
 	}
+	if level.ConfiguredSettings.On(s.Level) {
+		from.store.Settings = settings.KeepConfigured(s.Settings, from.store.Settings)
+	}
 	s.Settings, s.Users, s.Transit = settings.KeepOwn(s.Settings, from.store.Settings), from.store.Users, limits.Transit{}
 	s.Keys.Replace(&from.store.Keys)
-	for db := range s.Keys.DBs {
+	for db := range s.Settings.Databases() {
 		s.AddSignal(Signal{DB: db, All: true})
 	}
 	s.ReplaceAll()
@@ -223,7 +229,7 @@ func replaceData(s *exec.Store, from *State) {
 // mergeData adds the missing keys of the first database of another state, and replaces the
 // schedule.
 func mergeData(tx *Tx, from *State) {
-	for o := range from.store.Keys.DBs[0].All() {
+	for o := range from.store.Keys.DBs.At(0).All() {
 		if key := []byte(o.Key); tx.Get(key) == nil {
 			tx.Put(key, o.Clone(tx.Store().Keys.Epoch()))
 			tx.Store().Measure()
@@ -231,8 +237,8 @@ func mergeData(tx *Tx, from *State) {
 		}
 	}
 	tx.Keyspace().DropSchedule()
-	if o := from.store.Keys.DBs[keyspace.ScheduleDB].Get(keyspace.ScheduleKey); o != nil {
-		tx.Store().Keys.Put(&tx.Store().Keys.DBs[keyspace.ScheduleDB], keyspace.ScheduleKey, o.Clone(tx.Store().Keys.Epoch()))
+	if o := from.store.Keys.DBs.At(keyspace.ScheduleDB).Get(keyspace.ScheduleKey); o != nil {
+		tx.Store().Keys.Put(tx.Store().Keys.DBs.Open(keyspace.ScheduleDB), keyspace.ScheduleKey, o.Clone(tx.Store().Keys.Epoch()))
 	}
 }
 

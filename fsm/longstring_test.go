@@ -82,8 +82,8 @@ func TestLongStringsUnseen(t *testing.T) {
 			fsmtest.StoreOf(m.State).Measure()
 			left[j] = tx.Meter.Left()
 		}
-		for db := range fsmtest.StoreOf(parts.State).Keys.DBs {
-			for o := range fsmtest.StoreOf(parts.State).Keys.DBs[db].All() {
+		for db := range fsmtest.StoreOf(parts.State).Keys.DBs.All {
+			for o := range fsmtest.StoreOf(parts.State).Keys.DBs.At(db).All() {
 				if _, long := o.Value().(*value.LongString); long {
 					seen++
 				}

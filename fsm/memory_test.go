@@ -113,7 +113,7 @@ func TestBytes(t *testing.T) {
 		t.Errorf("%d bytes, %d after a restore", m.State.Bytes(), back.Bytes())
 	}
 	sum := int64(0)
-	for db := range fsm.Databases {
+	for db := range fsm.FirstDatabases {
 		for _, key := range m.Run(m.State.Now(), db, fsm.Lookup("KEYS"), fsmtest.Bulks("KEYS", "*"), nil).Elems {
 			sum += m.Run(m.State.Now(), db, fsm.Lookup("MEMORY|USAGE"), fsmtest.Bulks("MEMORY|USAGE", "MEMORY", key.Str), nil).Int
 		}

@@ -16,11 +16,11 @@ func (s *State) prefetch(body []byte) int {
 	for commands := uint64(0); len(d.b) > 0 && commands < keyspace.PrefetchWidth; {
 		head, n := d.group(s.store.Level)
 		db := head.db
-		if d.err != nil || s.store.Keys.DBs[db].Len() < prefetchFrom {
+		if d.err != nil || s.store.Keys.DBs.At(db).Len() < prefetchFrom {
 			return len(body)
 		}
 		for commands += n; n > 0 && d.err == nil; n-- {
-			p.Add(&s.store.Keys.DBs[db], d.firstArgument())
+			p.Add(s.store.Keys.DBs.At(db), d.firstArgument())
 		}
 	}
 	p.Flush()

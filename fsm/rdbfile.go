@@ -41,8 +41,8 @@ func (f *Frozen) WriteRDB(w io.Writer, format RDBFormat) (lost Losses, err error
 	for l := range f.fields.Functions.All {
 		file.Library(l.Code) // Err has the error
 	}
-	for db := range f.keys.DBs {
-		for o := range f.keys.DBs[db].All() {
+	for db, k := range f.keys.DBs.All {
+		for o := range k.All() {
 			switch {
 			case db < Databases:
 				file.key(db, o)

@@ -69,7 +69,7 @@ func (s *State) Read(r Request) resp.Value {
 		return link.ErrLoading
 	}
 	if len(r.Upcoming) > 0 {
-		prefetchReads(&s.store.Keys.DBs[r.DB], r.Upcoming)
+		prefetchReads(s.store.Keys.DBs.At(r.DB), r.Upcoming)
 	}
 	var tx *Tx
 	if r.Scratch != nil {

@@ -26,6 +26,8 @@ type section struct {
 
 // Marks are part of the snapshot format and never change.
 const (
+	markFullDBs    = 190
+	markMoreSwaps  = 192
 	markStrikes    = 194
 	markWaiters    = 196
 	markSetback    = 198
@@ -55,7 +57,7 @@ var sections = [...]section{
 	{markLevel, func(f *Frozen) bool { return f.fields.Level > 0 }, encodeLevel, decodeLevel},
 	// n(v) { index(v) }: skipped entries
 	{markSkipped, func(f *Frozen) bool { return len(f.fields.Skipped) > 0 }, encodeSkipped, decodeSkipped},
-	// { rev(v) }: each database's last swap
+	// { rev(v) }: the last swap of each of the first 16 databases
 	{markSwaps, func(f *Frozen) bool { return f.keys.Swapped() },
 		func(e *value.Encoder, f *Frozen) { f.keys.EncodeSwaps(e) }, func(d *value.Decoder, s *State) { s.store.Keys.DecodeSwaps(d) }},
 	// floor(v) n(v) { db(1) key(s) index(v) }
@@ -105,6 +107,12 @@ var sections = [...]section{
 	// n(v) { hash(8) count(v) at(8) }
 	{markStrikes, func(f *Frozen) bool { return len(f.fields.Strikes) > 0 },
 		func(e *value.Encoder, f *Frozen) { f.fields.Strikes.Encode(e) }, func(d *value.Decoder, s *State) { s.store.Strikes.Decode(d, s.store.Level) }},
+	// n(v) { db(1) rev(v) }: the last swaps of the other databases
+	{markMoreSwaps, func(f *Frozen) bool { return f.keys.SwappedFurther() != nil },
+		func(e *value.Encoder, f *Frozen) { f.keys.EncodeFurtherSwaps(e) }, func(d *value.Decoder, s *State) { s.store.Keys.DecodeFurtherSwaps(d) }},
+	// n(v) { db(1) base(v) queued(v) }
+	{markFullDBs, func(f *Frozen) bool { return len(f.fields.FullDatabases) > 0 },
+		func(e *value.Encoder, f *Frozen) { f.fields.FullDatabases.Encode(e) }, func(d *value.Decoder, s *State) { s.store.FullDatabases.Decode(d, s.store.Level) }},
 }
 
 // librarySection returns the section with the libraries that were loaded with the globals of Redis 8.8, or

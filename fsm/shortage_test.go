@@ -372,7 +372,7 @@ func randomShortage(t *testing.T, level uint64) {
 				c.restart()
 				c.end(c)
 			} else if i%100 == 30 {
-				c.accepts("SETTINGS|SET maxmemory " + fsm.Unset + " " + fsm.MemoryFlag + " " + fsm.Unset) // a random command may have set them
+				c.accepts("SETTINGS|SET maxmemory " + fsm.Unset + " maxmemory-flag " + fsm.Unset) // a random command may have set them
 				c.begin(c)
 			}
 			group := &fsm.Group{Worker: g.IntN(4) == 0, Reserve: g.IntN(4) == 0, Holds: g.IntN(2) == 0, Atomic: g.IntN(2) == 0}

@@ -39,13 +39,13 @@ func (s *State) Now() int64 { return s.store.Now }
 
 // Len returns the number of keys of a database, including expired ones that are not
 // removed yet.
-func (s *State) Len(db int) int { return s.store.Keys.DBs[db].Len() }
+func (s *State) Len(db int) int { return s.store.Keys.DBs.At(db).Len() }
 
 // Expiring returns the number of keys of a database that have a deadline.
-func (s *State) Expiring(db int) int { return s.store.Keys.DBs[db].Expiring() }
+func (s *State) Expiring(db int) int { return s.store.Keys.DBs.At(db).Expiring() }
 
 // ExpiringHashes returns the number of hashes of a database that have fields with a deadline.
-func (s *State) ExpiringHashes(db int) int { return s.store.Keys.DBs[db].Hashes.Len() }
+func (s *State) ExpiringHashes(db int) int { return s.store.Keys.DBs.At(db).Hashes.Len() }
 
 // ExpiredFields is like Expired, for the fields of hashes.
 func (s *State) ExpiredFields() uint64 { return s.store.ExpiredFields }
@@ -54,7 +54,7 @@ func (s *State) ExpiredFields() uint64 { return s.store.ExpiredFields }
 // started or restored a snapshot. It is not replicated.
 func (s *State) Expired() uint64 { return s.store.ExpiredKeys }
 
-// Evicted is like Expired, for the keys that maxmemory-policy has deleted.
+// Evicted is like Expired, for the keys that a policy has deleted.
 func (s *State) Evicted() uint64 { return s.store.EvictedKeys }
 
 // Changes returns how many keys were changed or deleted, counted once per command, since
@@ -62,9 +62,9 @@ func (s *State) Evicted() uint64 { return s.store.EvictedKeys }
 func (s *State) Changes() uint64 { return s.store.Changes }
 
 // NextDue returns the earliest deadline in milliseconds since 1970, and
-// whether there is one. Keys that maxmemory-policy has yet to delete are due at the state's time.
+// whether there is one. Keys that a policy has yet to delete are due at the state's time.
 func (s *State) NextDue() (at int64, ok bool) {
-	if s.store.Policy().Due() {
+	if s.store.Policy().Due() || s.store.Quotas().EvictionDue() {
 		return s.store.Now, true
 	}
 	d, _ := expiry.NextDue(&s.store.Keys, keyspace.AllDBs)

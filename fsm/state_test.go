@@ -107,7 +107,7 @@ func TestTimeNeverGoesBack(t *testing.T) {
 func TestRevisions(t *testing.T) {
 	m := fsmtest.New(t)
 	m.Do(0, "SET", "k", "v")
-	rev := func() uint64 { return fsmtest.StoreOf(m.State).Keys.DBs[0].Get([]byte("k")).Rev }
+	rev := func() uint64 { return fsmtest.StoreOf(m.State).Keys.DBs.At(0).Get([]byte("k")).Rev }
 	for _, words := range [][]string{
 		{"APPEND", "k", "w"}, {"EXPIRE", "k", "100"}, {"PERSIST", "k"}, {"SET", "k", "1"},
 		{"INCR", "k"}, {"INCRBYFLOAT", "k", "0.5"}, {"SETRANGE", "k", "0", "x"}, {"GETEX", "k", "EX", "5"},

@@ -109,7 +109,7 @@ func intset(n int) []byte {
 func TestStringsCost(t *testing.T) {
 	m := fsmtest.New(t).LeastWorkLimit()
 	fillCostly(m)
-	odd := fsmtest.EncodedObject(fsmtest.StoreOf(m.State).Keys.DBs[0].Get([]byte("odd")))
+	odd := fsmtest.EncodedObject(fsmtest.StoreOf(m.State).Keys.DBs.At(0).Get([]byte("odd")))
 	for what, words := range costly() {
 		var v resp.Value
 		if n := fsmtest.Allocated(func() { v = m.Big(words...) }); v.Str != spec.ErrorID("work-limit").Reply(cost.Limit).Str || n > 300<<20 { // what has written is run twice
@@ -125,7 +125,7 @@ func TestStringsCost(t *testing.T) {
 			t.Errorf("%s: %.80v", what, v.Str)
 		}
 	}
-	if fsmtest.StoreOf(m.State).Keys.DBs[0].Get([]byte("to")) != nil || fsmtest.EncodedObject(fsmtest.StoreOf(m.State).Keys.DBs[0].Get([]byte("odd"))) != odd {
+	if fsmtest.StoreOf(m.State).Keys.DBs.At(0).Get([]byte("to")) != nil || fsmtest.EncodedObject(fsmtest.StoreOf(m.State).Keys.DBs.At(0).Get([]byte("odd"))) != odd {
 		t.Error("a command that was ended had an effect")
 	}
 	if !random.Long {
@@ -167,7 +167,7 @@ func TestStringCommandsAddUp(t *testing.T) {
 			n := 0
 			for fsm.RunRead(tx, c, args, nil).Str != limits.ErrWork.Str && n <= most {
 				if n++; words[1] == "new" {
-					fsmtest.StoreOf(m.State).Keys.Drop(&fsmtest.StoreOf(m.State).Keys.DBs[0], "new", fsmtest.StoreOf(m.State).Keys.DBs[0].Get([]byte("new")))
+					fsmtest.StoreOf(m.State).Keys.Drop(fsmtest.StoreOf(m.State).Keys.DBs.Open(0), "new", fsmtest.StoreOf(m.State).Keys.DBs.At(0).Get([]byte("new")))
 				}
 			}
 			fsmtest.StoreOf(m.State).Measure()

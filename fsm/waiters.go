@@ -170,7 +170,7 @@ func (s *State) decodeWaiter(d *value.Decoder) bool {
 	db, command, flags := int(d.Byte()), []byte(d.String()), d.Byte()
 	words := decoder{b: command}
 	c, err := s.command(&words)
-	if err != nil || len(words.b) > 0 || db >= Databases || flags > waiterTakes|waiterHasTurn || s.store.Waiters.Find(ticket) != nil {
+	if err != nil || len(words.b) > 0 || flags > waiterTakes|waiterHasTurn || s.store.Waiters.Find(ticket) != nil {
 		return false
 	}
 	wait, ok := s.waitOf(c)

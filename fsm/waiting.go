@@ -26,7 +26,7 @@ type Offer struct {
 func (s *State) Offer(db int, key string, now int64) Offer { return s.offerAt(db, key, s.readAt(now)) }
 
 func (s *State) offerAt(db int, key string, now int64) Offer {
-	return Offer{db: &s.store.Keys.DBs[db], key: []byte(key), now: now, paused: s.store.Settings.Paused(db, []byte(key))}
+	return Offer{db: s.store.Keys.DBs.At(db), key: []byte(key), now: now, paused: s.store.Settings.Paused(db, []byte(key))}
 }
 
 // HasElements reports whether the key is a list or a sorted set with more elements than are claimed.
@@ -82,7 +82,7 @@ func (o *Offer) unreadBy(group string) int {
 // Arrived reports whether a key of a WaitStream has a new entry.
 func (s *State) Arrived(db int, key string, w *Wait, now int64) bool {
 	for i := range w.Keys {
-		if string(w.Keys[i]) == key && stream.Arrived(&s.store.Keys.DBs[db], w, i, s.readAt(now)) {
+		if string(w.Keys[i]) == key && stream.Arrived(s.store.Keys.DBs.At(db), w, i, s.readAt(now)) {
 			return true
 		}
 	}
@@ -93,10 +93,10 @@ func (s *State) Arrived(db int, key string, w *Wait, now int64) bool {
 // again, 0 if there is an entry to claim now. What is delivered later can be claimed no
 // earlier.
 func (s *State) Claimable(db int, w *Wait, now int64) int64 {
-	return stream.Claimable(&s.store.Keys.DBs[db], w, s.readAt(now))
+	return stream.Claimable(s.store.Keys.DBs.At(db), w, s.readAt(now))
 }
 
 // ClaimableNow counts the entries of one stream that a waiting client could claim now, up to limit.
 func (s *State) ClaimableNow(db int, key string, w *Wait, now int64, limit int) (n int) {
-	return stream.ClaimableNow(&s.store.Keys.DBs[db], key, w, s.readAt(now), limit)
+	return stream.ClaimableNow(s.store.Keys.DBs.At(db), key, w, s.readAt(now), limit)
 }

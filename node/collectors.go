@@ -30,7 +30,6 @@ var (
 	votersDesc          = prometheus.NewDesc("trivet_voters", "Voting members. Leader only.", nil, nil)
 	votersReachableDesc = prometheus.NewDesc("trivet_voters_reachable", "Voting members that answer the leader. Leader only.", nil, nil)
 	skewDesc            = prometheus.NewDesc("trivet_clock_skew_seconds", "How far this machine's clock is ahead of the voters' clocks. Absent until a majority has answered.", nil, nil)
-	keysDesc            = prometheus.NewDesc("trivet_keys", "Keys, by database.", []string{"db"}, nil)
 	diskDesc            = prometheus.NewDesc("trivet_disk_bytes", "Size of the file system that holds the data.", nil, nil)
 	diskFreeDesc        = prometheus.NewDesc("trivet_disk_free_bytes", "Available space on the file system that holds the data.", nil, nil)
 )
@@ -141,15 +140,14 @@ func diskCollector(space func() (size, free uint64, err error)) collector {
 	}, diskDesc, diskFreeDesc)
 }
 
-// keyspaceCollector counts keys.
-func keyspaceCollector(r *replica.Replica) collector {
+var overriddenDesc = prometheus.NewDesc("trivet_setting_overridden", "1 for each setting whose value in this node's configuration is overridden by CONFIG SET.", []string{"name"}, nil)
+
+func overriddenCollector(r *reporter) collector {
 	return newCollector(func(out samples) {
-		for db, n := range r.Summary().Keys {
-			if n > 0 || db == 0 {
-				out.gauge(keysDesc, float64(n), strconv.Itoa(db))
-			}
+		for _, name := range r.overridden() {
+			out.gauge(overriddenDesc, 1, name)
 		}
-	}, keysDesc)
+	}, overriddenDesc)
 }
 
 // A cachedCollector wraps a collector that reads the state. During a long entry it repeats the last

@@ -71,6 +71,8 @@ type Config struct {
 	UsersFile        string        // file of users, see server.ParseUsers
 	StandbyOf        string        // host:port of the primary that a new cluster follows
 	Primary          Primary       // how to log in to that, or to any other
+	// Settings has the values of CONFIG SET that have no field above, by their names there.
+	Settings map[string]string
 	// Recover, as NAME:TOKEN, makes the node of that name the only voter of the
 	// cluster, once for each token: for when most voters are lost for good. It may
 	// lack what only those knew.
@@ -92,10 +94,11 @@ type Config struct {
 	// if at least three voters remain. Default: 5 min.
 	DeadAfter time.Duration
 
-	files         *files // that Validate has read; nil before
-	memory        int64  // availableMemory when Validate ran
-	unknownLevels uint64 // how many of the newest levels the node does not know, as an older version; set by tests only
-	onLoopback    bool   // treats the peer and gossip addresses as local; set by tests only
+	files         *files         // that Validate has read; nil before
+	settings      fsm.Configured // that the flags give, once Validate has run
+	memory        int64          // availableMemory when Validate ran
+	unknownLevels uint64         // how many of the newest levels the node does not know, as an older version; set by tests only
+	onLoopback    bool           // treats the peer and gossip addresses as local; set by tests only
 
 }
 
@@ -167,7 +170,7 @@ func (c *Config) Validate() error {
 	if err := errors.Join(append(faults, err)...); err != nil {
 		return err
 	}
-	c.files, c.memory = &files, availableMemory()
+	c.files, c.memory, c.settings = &files, availableMemory(), c.configured()
 	files.warn(c.Log)
 	for _, secret := range [][2]string{{"password", c.Password}, {"peer-secret", c.PeerSecret}} {
 		if textfile.IsVariable(secret[1]) {

@@ -16,6 +16,7 @@ import (
 	"github.com/trivetdb/trivet/node/internal/membership"
 	"github.com/trivetdb/trivet/node/internal/store"
 	"github.com/trivetdb/trivet/node/internal/telemetry"
+	"github.com/trivetdb/trivet/node/server"
 )
 
 // A Flag is a field of a Config as operators set it: by --NAME, by a variable, or by a line
@@ -25,7 +26,8 @@ type Flag struct {
 	Name    string
 	Group   string // heading that it is listed under
 	Help    string
-	Field   any      // a pointer to it
+	Field   any      // a pointer to it, or a SettingValue
+	Setting string   // of CONFIG SET that it gives; "" for none
 	Default any      // of the field's type
 	Choices []string // all values that it may have; nil where it has more
 	Kind    string   // "size" or "listener" if the command line accepts more spellings than Config does
@@ -52,6 +54,20 @@ func newFlag[T any](field *T, name string, def T, help string, checks ...func(T)
 func (f Flag) of(kind string) Flag {
 	f.Kind = kind
 	return f
+}
+
+// gives sets the flag's Setting.
+func (f Flag) gives(setting string) Flag {
+	f.Setting = setting
+	return f
+}
+
+// text returns the flag's value as it is written.
+func (f Flag) text() string {
+	if value, ok := f.Field.(SettingValue); ok {
+		return value.String()
+	}
+	return fmt.Sprint(reflect.ValueOf(f.Field).Elem())
 }
 
 // newChoice declares a Flag that has one of the values.
@@ -93,7 +109,9 @@ const (
 )
 
 // Flags returns the flags of a Config. To add one, add a field and a line here.
-func (c *Config) Flags() []Flag { return slices.Concat(c.nodeFlags(), c.securityFlags()) }
+func (c *Config) Flags() []Flag {
+	return slices.Concat(c.nodeFlags(), c.securityFlags(), c.settingFlags())
+}
 
 // group lists flags under a heading.
 func group(heading string, flags ...Flag) []Flag {
@@ -129,12 +147,12 @@ func (c *Config) nodeFlags() []Flag {
 			newFlag(&c.Announce, "announce", "", "host:port of the Redis port as reported to clients by MOVED, CLUSTER, SENTINEL, ROLE and INFO, if it differs from the advertised address (default: none)", optional(checkAnnounced)),
 		),
 		group("Limits",
-			newFlag(&c.MaxClients, "max-clients", 10000, "maximum number of client connections; further connections get an error; CONFIG SET maxclients overrides it", between(1, math.MaxInt, "use 1 or more")),
-			newFlag(&c.MaxMemory, "max-memory", "0", "size limit for keys and values, in memory or on disk, such as 512mb, above which commands that add data are refused; 0 means no limit; the leader's value applies, so use the same on all nodes; CONFIG SET maxmemory overrides it", checkBytes).of("size"),
-			newFlag(&c.QueueLimits, "queue-limits", "", "limits on the waiting jobs of queues and on their size, such as \"mail=1000 bull:*=5000/64mb\"; the leader's value applies, so use the same on all nodes; trivet limit overrides it for a queue or pattern (default: none)", validSetting(fsm.QueueLimits)),
-			newFlag(&c.WorkerUsers, "worker-users", "", "users that workers log in as, separated by spaces; a full cluster or queue never refuses them, and treats all others as producers; use the same on all nodes (default: none)", validSetting(fsm.WorkerUsers)),
+			newFlag(&c.MaxClients, "max-clients", 10000, "maximum number of client connections; further connections get an error; CONFIG SET maxclients overrides it", between(1, math.MaxInt32, "use 1 or more")).gives("maxclients"),
+			newFlag(&c.MaxMemory, "max-memory", "0", "size limit for keys and values, in memory or on disk, such as 512mb, above which commands that add data are refused; 0 means no limit; the leader's value applies, so use the same on all nodes; CONFIG SET maxmemory overrides it", checkBytes).of("size").gives("maxmemory"),
+			newFlag(&c.QueueLimits, "queue-limits", "", "limits on the waiting jobs of queues and on their size, such as \"mail=1000 bull:*=5000/64mb\"; the leader's value applies, so use the same on all nodes; trivet limit overrides it for a queue or pattern (default: none)", validSetting(fsm.QueueLimits)).gives(fsm.QueueLimits),
+			newFlag(&c.WorkerUsers, "worker-users", "", "users that workers log in as, separated by spaces; a full cluster or queue never refuses them, and treats all others as producers; use the same on all nodes (default: none)", validSetting(fsm.WorkerUsers)).gives(fsm.WorkerUsers),
 			newFlag(&c.SnapshotBytes, "snapshot-bytes", "64mb", "take a snapshot when the log has grown by this much, or by the size of the data if that is larger; lower values mean faster restarts and more frequent snapshots", checkBytes).of("size"),
-			newFlag(&c.MaxClientMemory, "max-client-memory", "", "memory for the requests and replies of all clients of this node together, above which large ones wait their turn; 0 means no limit; CONFIG SET maxmemory-clients overrides it (default: 3/32 of the available memory)", optional(checkBytes)).of("size"),
+			newFlag(&c.MaxClientMemory, "max-client-memory", "", "memory for the requests and replies of all clients of this node together, above which large ones wait their turn; 0 means no limit; CONFIG SET maxmemory-clients overrides it (default: 3/32 of the available memory)", optional(checkBytes)).of("size").gives("maxmemory-clients"),
 		),
 		group("Following a primary",
 			newFlag(&c.StandbyOf, "standby-of", "", "host:port of a cluster or a Redis that a new, empty cluster follows; ignored once the cluster has had keys or has followed any, so a promoted one stays writable (default: none)", optional(checkPrimary)),
@@ -172,7 +190,7 @@ func (c *Config) securityFlags() []Flag {
 			newFlag(&c.Password, "password", "", "password that clients must authenticate with (default: none)"),
 			newListFlag(&c.PasswordFiles, "password-file", "files of client passwords, one per line, any of which is accepted; a line that starts with # and a space is a comment; reloaded when they change; a missing file counts as empty (default: none)"),
 			newFlag(&c.UsersFile, "users-file", "", "file of users, one per line in the format of ACL LIST: user joe on >secret ~* +@read; must be the same on all nodes; reloaded when it changes (default: none)"),
-			newChoice(&c.ProtectedMode, "protected-mode", "yes", "yes refuses clients from other machines while the default user has no password, no accepts them; CONFIG SET protected-mode overrides it", "yes", "no"),
+			newChoice(&c.ProtectedMode, "protected-mode", "yes", "yes refuses clients from other machines while the default user has no password, no accepts them; CONFIG SET protected-mode overrides it", "yes", "no").gives("protected-mode"),
 			newFlag(&c.TLS.Cert, "tls-cert-file", "", "certificate for client connections, which then must use TLS; reloaded when it changes (default: none, TLS is off)"),
 			newFlag(&c.TLS.Key, "tls-key-file", "", "private key for --tls-cert-file (default: none)"),
 			newFlag(&c.TLS.CA, "tls-ca-cert-file", "", "CA certificate for verifying client certificates (default: none)"),
@@ -224,7 +242,7 @@ var namePattern = regexp.MustCompile(`^[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-
 // validSetting accepts what CONFIG SET does.
 func validSetting(name string) func(string) error {
 	return func(s string) error {
-		_, err := fsm.ParseSetting(name, s)
+		_, err := server.ParseSetting(name, s)
 		return err
 	}
 }

@@ -29,7 +29,7 @@ type fullQueues struct {
 // find does not wait for a long entry.
 func (f *fullQueues) find() []server.FullQueue {
 	r := f.state.replica
-	if settings := r.Summary().Settings; settings == nil || settings.QueueLimits() == nil {
+	if r.Summary().Settings.QueueLimits() == nil {
 		return nil
 	}
 	began := time.Now()

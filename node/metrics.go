@@ -151,7 +151,7 @@ func (m *metrics) observe(n *reporter, c *clock.Clock, front *server.Server, cat
 	counter("trivet_entries_applied_total", "Log entries applied.", func() uint64 { return n.replica.Counters().Entries })
 	counter("trivet_commands_ended_total", "Commands and transactions, from any node, aborted at the work, memory or reply limit.",
 		func() uint64 { return n.replica.Summary().Overruns })
-	counter("trivet_evicted_keys_total", "Keys that maxmemory-policy has deleted before they expired.",
+	counter("trivet_evicted_keys_total", "Keys that maxmemory-policy or db-maxmemory-policy has deleted before they expired.",
 		func() uint64 { return n.replica.Summary().Evicted })
 	gauge("trivet_level", "Cluster level, which gates new replicated behavior.", func() float64 { return float64(n.replica.Level()) })
 	gauge("trivet_newest_level", "Highest level that this node advertises.", func() float64 { return float64(n.membership.ClaimedLevel()) })
@@ -167,7 +167,7 @@ func (m *metrics) observe(n *reporter, c *clock.Clock, front *server.Server, cat
 	counter("trivet_peer_refused_total", "Rejected connections to the peer port.", n.links.mux.Refused)
 	gauge("trivet_max_memory_bytes", "Data size at which writes that add data fail; 0 for no limit.",
 		func() float64 { return float64(n.replica.Summary().MaxMemory) })
-	m.registry.MustRegister(keyspaceCollector(n.replica), clusterCollector(n.group, n.links.peers), clockCollector(c), diskCollector(space),
+	m.registry.MustRegister(databaseCollector(n.replica), overriddenCollector(n), clusterCollector(n.group, n.links.peers), clockCollector(c), diskCollector(space),
 		newCollector(n.external.collect, externalDescs...), problemsCollector(n), timeCollector(n.replica),
 		&cachedCollector{log: n.cfg.Log, Collector: newQueueLengths(n.cfg, n.replica, nil), replica: n.replica})
 	if n.cfg.QueueNames == "yes" {

@@ -78,8 +78,8 @@ func (n *Node) openFront(l listeners) {
 		},
 	)
 	n.front = server.New(server.Options{
-		Backend: n, Passwords: c.files.passwords.accepted(), MaxClients: c.MaxClients,
-		WorkerUsers: c.WorkerUsers, ClientMemory: c.clientMemory(), LargestWrite: n.largestWrite, NearlyFull: n.nearlyFull, Hold: n.hold, Unprotected: c.ProtectedMode == "no",
+		Backend: n, Passwords: c.files.passwords.accepted(), Settings: c.settings,
+		ClientMemory: c.clientMemory(), LargestWrite: n.largestWrite, NearlyFull: n.nearlyFull, Hold: n.hold,
 		AwaitAcknowledged: func(ctx context.Context, anyNode bool) int64 { return n.replica.AwaitAcknowledged(ctx, anyNode) },
 		Expect:            func(bytes int) { n.replica.Expect(bytes) }, Spool: n.dir.Spool(),
 		Redirect: c.OnFollower == Redirect, RedirectAware: c.OnFollower == Auto,
@@ -112,7 +112,6 @@ func (n *Node) openAudit() (err error) {
 func (n *Node) openReplica() (err error) {
 	c := &n.cfg
 	n.clock = clock.New(c.Clock, c.Log)
-	maxMemory, _ := fsm.ParseBytes(c.MaxMemory)
 	n.actions = newActionLog(c.Log, n.links.members, func() bool { return n.front.Users() != nil })
 	n.onClose(func() { n.actions.summarize(true) })
 	cfg := replica.Config{
@@ -124,7 +123,7 @@ func (n *Node) openReplica() (err error) {
 		},
 		Tasks: n.tasks, Clock: n.clock, Events: &events{Server: n.front, catalog: n.catalog, external: n.external, users: n.users, actions: n.actions, metrics: n.metrics, log: c.Log, fail: n.fail},
 		Observer: n.auditor, Views: n.views, Compute: c.Host.Compute, Timing: replica.Timing(c.Timing), SkipEntries: c.SkipEntries,
-		SnapshotBytes: c.snapshotBytes(), MaxMemory: maxMemory, QueueLimits: fsm.FormatQueueLimits(fsm.ReadQueueLimits(c.QueueLimits)),
+		SnapshotBytes: c.snapshotBytes(), Settings: c.settings,
 		KeyLayouts: layouts.All().String(), KeyFilter: catalogKeys(), Memory: c.dataMemory(), DiskFull: n.disk.Full,
 		Closed: n.firstVoter.waits,
 	}

@@ -163,7 +163,7 @@ func TestUsersFileCountsOnStandby(t *testing.T) {
 	m.start()
 	socket := filepath.Join(m.conf.DataDir, SocketName)
 	until(t, "the full sync", func() bool {
-		synced := m.replica.Summary().Keys[0] > 0
+		synced := m.replica.KeyCount() > 0
 		for network, addr := range map[string]string{"tcp": m.conf.Redis, "unix": socket} {
 			if got := m.reply(network, addr, "PING"); !strings.HasPrefix(got, "-NOAUTH") {
 				t.Fatalf("PING at %s without a password: %s", addr, got)

@@ -54,7 +54,7 @@ func (q *queueLengths) Collect(ch chan<- prometheus.Metric) {
 			if found[k] > 0 {
 				q.certain[k] = true
 			}
-			for db := 1; db < fsm.Databases && !q.certain[k]; db++ {
+			for db := 1; db < s.Settings().Databases() && !q.certain[k]; db++ {
 				if other := (queueKey{db, k.key}); length(s, other) > 0 && q.visible(other) {
 					misplaced[k] = db
 				}

@@ -120,7 +120,7 @@ func (e *external) open(c *Config, b *backups) {
 			}
 			return c.Primary.credentials(l)
 		},
-		Keys: func() int { return b.replica.Summary().KeyCount() },
+		Keys: func() int { return b.replica.KeyCount() },
 		Restore: func(ctx context.Context, f io.ReadSeeker, how string) error {
 			_, err := b.install(ctx, f, func(data fsm.Access) (string, error) { return how, e.policy.checkSync(data) })
 			return err
@@ -150,7 +150,7 @@ func (e *external) probe(ctx context.Context, l fsm.Link) (string, error) {
 func (e *external) status() (link *server.LinkStatus, feed server.FeedStatus) {
 	sum := e.replica.Summary()
 	feed = e.feeder.Status(sum.Feed)
-	if sum.Settings != nil && sum.Settings.Int(fsm.Archived, 0) > 0 {
+	if sum.Settings.Int(fsm.Archived, 0) > 0 {
 		feed.ArchiveAge = new(max(e.replica.Now()/1000-sum.Settings.Int(fsm.Archived, 0), 0))
 		feed.ArchiveGap = sum.Settings.Int(fsm.ArchiveGap, 0)
 	}

@@ -124,9 +124,10 @@ func (r *reporter) local() server.Status {
 		Keys: map[int][2]int{}, Batches: counters.Batches, Entries: counters.Entries, Resent: counters.Resent,
 	}
 	sum := r.replica.Summary()
-	for db, keys := range sum.Keys {
-		if keys > 0 {
-			s.Keys[db] = [2]int{keys, sum.Expiring[db]}
+	s.Databases, s.Overridden = describeDatabases(r.replica), r.overridden()
+	for _, d := range s.Databases {
+		if d.Keys > 0 {
+			s.Keys[d.DB] = [2]int{d.Keys, d.Expiring}
 		}
 	}
 	s.Link, s.Feed = r.external.status()
@@ -134,7 +135,7 @@ func (r *reporter) local() server.Status {
 	s.Time = backend.TimeStatus{AheadMillis: clock.Ahead.Milliseconds(), SetBackMillis: clock.LastStep.Milliseconds(), SetBackAge: clock.Since.Milliseconds()}
 	s.IgnoredPrimary = r.external.standby.ignored()
 	s.ExpiredKeys, s.EvictedKeys, s.DataBytes = sum.Expired, sum.Evicted, sum.Bytes
-	s.ExpiringHashes, s.ExpiredFields, s.PopsInTransit = sum.ExpiringHashes, sum.ExpiredFields, sum.PopsInTransit
+	s.ExpiredFields, s.PopsInTransit = sum.ExpiredFields, sum.PopsInTransit
 	if sum.Fullness.MaxMemory {
 		s.Refused = append(s.Refused, backend.RefusedMaxMemory)
 	}
@@ -145,6 +146,11 @@ func (r *reporter) local() server.Status {
 		s.Refused = append(s.Refused, backend.RefusedDisk)
 	}
 	return s
+}
+
+// overridden returns the settings of this node's configuration that CONFIG SET has given another value.
+func (r *reporter) overridden() []string {
+	return r.cfg.settings.Overridden(r.replica.Summary().Settings)
 }
 
 // report describes this node and all members, and says what is wrong.

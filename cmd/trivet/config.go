@@ -31,8 +31,9 @@ func writeConfig(out io.Writer) error {
 	b.WriteString(`# Node configuration, for: trivet serve --config FILE
 #
 # Flags override environment variables (TRIVET_ON_FOLLOWER for on-follower), and
-# variables override this file. The values below are the defaults. Uncomment a
-# line to change it. Put passwords in single quotes.
+# variables override this file. CONFIG SET overrides them all, also after a
+# restart, until you set the value "default". The values below are the defaults.
+# Uncomment a line to change it. Put passwords in single quotes.
 `)
 	for _, g := range flagGroups(serveCommand()) {
 		if g.heading == "Flags" {

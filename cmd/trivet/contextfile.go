@@ -83,7 +83,7 @@ func (c contexts) find(name string) (settings, error) {
 		}
 		return settings{}, fmt.Errorf("no context is called %q: %s", name, known)
 	}
-	return newSettings(c.file, values)
+	return newSettings(c.file, values, canonicalName)
 }
 
 // contextOf returns the settings of the named context, or else of the current one. An explicit

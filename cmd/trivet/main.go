@@ -104,6 +104,10 @@ func rootCommand() *cobra.Command {
 	root.SetGlobalNormalizationFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName {
 		return pflag.NormalizedName(canonicalName(name))
 	})
+	serve, _, _ := root.Find([]string{"serve"})
+	serve.Flags().SetNormalizeFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName {
+		return pflag.NormalizedName(nodeFlagName(name))
+	})
 	applyConventions(root)
 	return root
 }

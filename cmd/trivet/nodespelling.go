@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net"
 	"strings"
+	"sync"
 
 	"github.com/trivetdb/trivet/cmd/trivet/internal/input"
 	"github.com/trivetdb/trivet/node"
@@ -40,6 +41,22 @@ func canonicalize(cfg *node.Config) {
 	}
 	cfg.Join = join
 }
+
+// nodeFlagName is canonicalName for the flags of serve. It also lets the name of a CONFIG setting stand for the flag that gives it.
+func nodeFlagName(name string) string {
+	name = canonicalName(name)
+	return cmp.Or(flagsOfSettings()[name], name)
+}
+
+var flagsOfSettings = sync.OnceValue(func() map[string]string {
+	flags := map[string]string{}
+	for _, f := range new(node.Config).Flags() {
+		if f.Setting != "" {
+			flags[f.Setting] = f.Name
+		}
+	}
+	return flags
+})
 
 // portOf returns the port of host:port, or "".
 func portOf(addr string) string {

@@ -40,7 +40,8 @@ those that they hold, and finishes the requests in flight. That takes at most
 
 Every flag can also be set with an environment variable (TRIVET_ON_FOLLOWER for
 --on-follower) or in the --config file ("on-follower: forward"). Flags override
-variables, and variables override the file.`,
+variables, and variables override the file. CONFIG SET overrides them all, also
+after a restart, until you set the value "default".`,
 		Example: `  trivet serve --bootstrap-expect 1               # a single-node cluster
   trivet serve --config /etc/trivet/trivet.yaml   # see "trivet config"
   trivet serve --config /etc/trivet/trivet.yaml --check-config
@@ -114,6 +115,8 @@ func nodeFlags(cmd *cobra.Command, cfg *node.Config) (errs func() error) {
 		switch field := f.Field.(type) {
 		case *string:
 			to.StringVar(field, f.Name, f.Default.(string), f.Help)
+		case pflag.Value:
+			to.Var(field, f.Name, f.Help)
 		case *[]string:
 			to.StringSliceVar(field, f.Name, nil, f.Help)
 		case *[]uint:

@@ -33,17 +33,17 @@ func readSettings(file string) (settings, error) {
 	if err := input.ReadYAML(file, &values); err != nil {
 		return settings{}, err
 	}
-	s, err := newSettings(file, values)
+	s, err := newSettings(file, values, nodeFlagName)
 	s.ofNode = true
 	return s, err
 }
 
-// newSettings files values under the canonical names of their flags.
-func newSettings(file string, values map[string]yaml.Node) (settings, error) {
+// newSettings files values under the names of their flags.
+func newSettings(file string, values map[string]yaml.Node, flagName func(key string) string) (settings, error) {
 	s := settings{file: file, values: map[string]yaml.Node{}}
 	var errs []error
 	for _, key := range slices.Sorted(maps.Keys(values)) {
-		name, value := canonicalName(key), values[key]
+		name, value := flagName(key), values[key]
 		if other, ok := s.values[name]; ok {
 			errs = append(errs, fmt.Errorf("%s:%d: %s is also set in line %d; remove one", file, value.Line, name, other.Line))
 		}

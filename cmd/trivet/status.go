@@ -17,7 +17,7 @@ import (
 
 func statusCommand() *cobra.Command {
 	c, f := &admin.Client{}, &display.Format{}
-	asJSON, storage, safeToStop := false, false, false
+	asJSON, storage, usage, safeToStop := false, false, false, false
 	cmd := &cobra.Command{
 		Use: "status", Short: "Show the cluster's nodes and any problems", Args: noArgs,
 		Long: `Show the cluster's nodes. If there is a problem, print how to fix it and exit
@@ -34,7 +34,11 @@ member supports a higher one.
 With --storage, RESIDENT is the data in the node's memory, and COLD is the data
 that it keeps only on disk. PINNED is the part that cannot leave memory, such as
 large sorted sets; at LIMIT, commands that add data fail. FULL IN estimates when
-the disk will be full, if it is filling.`,
+the disk will be full, if it is filling.
+
+With --usage, each database that is in use has a row. SIZE is what its QUOTA
+limits, and EVICTED counts the keys that its POLICY has deleted since the node
+started.`,
 		Example: `  trivet status --addr 10.0.0.1:6379,10.0.0.2:6379
   trivet status -o json | jq .node.data_bytes`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -46,10 +50,16 @@ the disk will be full, if it is filling.`,
 				return err
 			}
 			table := membersTable(s.Members)
-			if storage {
+			switch {
+			case usage:
+				table = usageTable(s.Node.Databases)
+			case storage:
 				table = storageTable(s.Members)
 			}
 			err = f.Print(cmd.OutOrStdout(), json.RawMessage(text), table)
+			if !usage {
+				noteUsage(cmd.ErrOrStderr(), s.Node.Databases)
+			}
 			noteBusy(cmd.ErrOrStderr(), s.Members)
 			noteReplication(cmd.ErrOrStderr(), &s.Node)
 			if !safeToStop {
@@ -66,6 +76,8 @@ the disk will be full, if it is filling.`,
 	addWideFlag(cmd, f)
 	cmd.Flags().BoolVar(&safeToStop, "safe-to-stop", false, "exit with 1 only if a member is down, behind or otherwise unable to stand in for another (default false)")
 	cmd.Flags().BoolVar(&storage, "storage", false, "show each node's memory and disk instead (default false)")
+	cmd.Flags().BoolVar(&usage, "usage", false, "show the keys, size and quota of each database instead (default false)")
+	cmd.MarkFlagsMutuallyExclusive("storage", "usage")
 	cmd.Flags().BoolVar(&asJSON, "json", false, "same as --format json (default false)")
 	cmd.Flags().Lookup("json").Hidden = true
 	return cmd

@@ -62,6 +62,7 @@ nav:
       - docs/backup.md
       - docs/standby.md
       - docs/security.md
+      - docs/teams.md
       - docs/console.md
       - docs/queues.md
       - docs/metrics.md

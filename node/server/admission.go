@@ -18,8 +18,8 @@ const heldPoll = 100 * time.Millisecond
 
 func (s *Server) newAdmission() *admission.Controller {
 	return admission.New(admission.Config{
-		Backend: s.opts.Backend, Settings: s.settings.Load, Users: s.opts.WorkerUsers, Log: s.log,
-		Reserve:    func() fsm.Reserve { return s.opts.Hold().Reserve },
+		Backend: s.opts.Backend, Settings: s.settings.Load, Log: s.log,
+		Hold:       func() fsm.Hold { return s.opts.Hold() },
 		NearlyFull: func() bool { return s.opts.NearlyFull != nil && s.opts.NearlyFull() },
 		Paused: func() bool {
 			actions, _ := s.conns.Pause.Left()
@@ -31,6 +31,9 @@ func (s *Server) newAdmission() *admission.Controller {
 // Admission returns the part of the server that decides who may add to a full cluster.
 func (s *Server) Admission() *admission.Controller { return s.admission }
 
+// HoldsJobs reports whether pops have to wait, because little of a reserve is left for what their jobs store.
+func HoldsJobs(r fsm.Reserve) bool { return admission.HoldsJobs(r) }
+
 func hostOf(conn net.Conn) string {
 	host, _, _ := net.SplitHostPort(conn.RemoteAddr().String()) // a Unix socket has none
 	return host
@@ -40,6 +43,7 @@ func hostOf(conn net.Conn) string {
 type admitted struct{ *session }
 
 func (s admitted) User() string     { return s.Who.User }
+func (s admitted) DB() int          { return s.Who.DB }
 func (s admitted) Flush() error     { return s.Out.Flush() }
 func (s admitted) ClientLeft() bool { return s.Out.ClientLeft() }
 
@@ -59,7 +63,7 @@ func (s *session) peek(c *fsm.Command, args ...[]byte) resp.Value {
 
 // awaitJob reports whether the client may take a job from some keys before the context ends.
 func (s *session) awaitJob(ctx context.Context, keys [][]byte) bool {
-	for !s.srv.admission.AdmitsPop(func() bool { return s.peek(exists, keys...).Int > 0 }) {
+	for !s.admission.AdmitsPop(func() bool { return s.peek(exists, keys...).Int > 0 }) {
 		if task.Sleep(ctx, heldPoll) != nil {
 			return false
 		}

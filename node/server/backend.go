@@ -14,6 +14,7 @@ type (
 	Status        = backend.Status
 	ClusterStatus = backend.ClusterStatus
 	Problem       = backend.Problem
+	Database      = backend.Database
 	FullQueue     = backend.FullQueue
 	LinkStatus    = backend.LinkStatus
 	FeedStatus    = backend.FeedStatus

@@ -238,12 +238,13 @@ func (a *alone) Status() Status {
 	if a.noLeader {
 		st.Role, st.LeaderID = "candidate", ""
 	}
-	for db := range fsm.Databases {
+	for db := range a.state.Settings().Databases() {
 		if n := a.state.Len(db); n > 0 {
 			if st.Keys == nil {
 				st.Keys = map[int][2]int{}
 			}
 			st.Keys[db] = [2]int{n, a.state.Expiring(db)}
+			st.Databases = append(st.Databases, backend.Database{DB: db, Keys: n, Expiring: a.state.Expiring(db)})
 		}
 	}
 	return st

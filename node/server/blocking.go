@@ -49,7 +49,7 @@ func (s *session) block(r *command.Row, args [][]byte, typed []bool) (v resp.Val
 		s.End.Linger = true
 		return resp.Nil, began, errors.Join(s.submit(), net.ErrClosed)
 	}
-	held := r.TakesJob && s.srv.admission.HoldsJobs()
+	held := r.TakesJob && s.admission.HoldsJobs()
 	if fail.IsError() || held || r.Flags&spec.Read != 0 {
 		if err := s.submit(); err != nil || fail.IsError() {
 			return fail, began, err

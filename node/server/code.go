@@ -53,7 +53,7 @@ func (s *Server) bind() []localFunc {
 	all := code{}
 	conn := func(s *session) *client.Conn { return &s.Conn }
 	for _, family := range []code{
-		connectionCode, infoCode, configCode, queueCode, transactionCode, scriptCode, waitCode, debugCode, simpleCode,
+		connectionCode, infoCode, configCode, selectCode, queueCode, transactionCode, scriptCode, waitCode, debugCode, simpleCode,
 		ofNode(s.table.Commands()),
 		ofNode(s.info.Commands()),
 		ofNode(s.latency.Commands()),

@@ -10,7 +10,7 @@ import (
 )
 
 func TestConfigSet(t *testing.T) {
-	f := start(t, Options{MaxClients: 7})
+	f := start(t, Options{Settings: fsm.Configured{"maxclients": "7"}})
 	w := dial(t, f.redis)
 	for _, step := range []struct{ line, want string }{
 		{"CONFIG SET timeout 5 maxmemory 1kb", "+OK"},
@@ -21,7 +21,7 @@ func TestConfigSet(t *testing.T) {
 		{"CONFIG GET timeout maxmemory", "*4 $maxmemory $0 $timeout $0"},
 		{"CONFIG SET appendonly yes", "+OK"},
 		{"CONFIG SET appendonly no", "-ERR CONFIG SET failed (possibly related to argument 'appendonly') - this setting cannot be changed in trivet"},
-		{"CONFIG SET maxmemory-policy allkeys-lru", "-ERR CONFIG SET failed (possibly related to argument 'maxmemory-policy') - trivet supports only noeviction and volatile-ttl"},
+		{"CONFIG SET maxmemory-policy allkeys-lru", "-ERR CONFIG SET failed (possibly related to argument 'maxmemory-policy') - trivet supports only noeviction and volatile-ttl here; give a cache its own database, with db-maxmemory and the db-maxmemory-policy allkeys-lrm, volatile-lrm or volatile-ttl"},
 		{"CONFIG SET requirepass x", "-ERR CONFIG SET failed (possibly related to argument 'requirepass') - passwords are not part of the configuration: give each node the flag --password"},
 		{"CONFIG REWRITE", "+OK"},
 		{"MULTI", "+OK"},

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/server/internal/client"
 	"github.com/trivetdb/trivet/node/server/internal/counters"
 )
@@ -30,7 +31,7 @@ func TestNewcomersHaveATime(t *testing.T) {
 // Where connections that say nothing have taken all places, a client still gets in.
 func TestNewcomersMakeRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := startInMemory(t, Options{MaxClients: 4})
+		f := startInMemory(t, Options{Settings: fsm.Configured{"maxclients": "4"}})
 		in := f.dial(f.redis)
 		in.ask("PING", "+PONG\r\n")
 		for range 6 {
@@ -50,7 +51,7 @@ func TestNewcomersMakeRoom(t *testing.T) {
 // An operator gets in by the socket in the data directory, though clients have
 // taken all places.
 func TestOperatorsPlace(t *testing.T) {
-	f := start(t, Options{MaxClients: 1})
+	f := start(t, Options{Settings: fsm.Configured{"maxclients": "1"}})
 	dial(t, f.redis).ask("PING", "+PONG\r\n")
 	t.Chdir(t.TempDir()) // the whole path may be too long for a socket
 	const path = "s"

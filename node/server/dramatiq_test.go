@@ -63,7 +63,7 @@ func TestDramatiqPollsGetWhatFits(t *testing.T) {
 	r := random.New(t)
 	synctest.Test(t, func(t *testing.T) {
 		network := pipenet.New()
-		n, jobs := fullNode{startOn(t, network.Host("node"), Options{Unprotected: true}), network}, 0
+		n, jobs := fullNode{startOn(t, network.Host("node"), Options{Settings: unprotected}), network}, 0
 		for _, size := range []int{10, 300_000, 1000} {
 			for range 50 + r.IntN(50) {
 				n.write("HSET", "q:default.DQ.msgs", fmt.Sprint(jobs), strings.Repeat("j", size))

@@ -15,6 +15,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/test/certs"
 	"github.com/trivetdb/trivet/transport"
 )
@@ -129,7 +130,7 @@ func TestNoTLS(t *testing.T) {
 // test runs on virtual time.
 func TestMaxClientsOverTLS(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := startInMemory(t, Options{MaxClients: 2, TLS: true})
+		f := startInMemory(t, Options{Settings: fsm.Configured{"maxclients": "2"}, TLS: true})
 		addr, _, conf := f.serveTLS(t)
 		conf.ServerName = "127.0.0.1"
 		connect := func() *wire { return wireOf(t, tls.Client(f.dial(addr).Conn, conf)) }
@@ -143,7 +144,7 @@ func TestMaxClientsOverTLS(t *testing.T) {
 // server from ending.
 func TestSilentTLS(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := startInMemory(t, Options{MaxClients: 1, TLS: true})
+		f := startInMemory(t, Options{Settings: fsm.Configured{"maxclients": "1"}, TLS: true})
 		redisAddr, _, _ := f.serveTLS(t)
 		for range 2 { // the second is one too many
 			f.dial(redisAddr)

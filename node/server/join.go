@@ -31,7 +31,7 @@ func (s *session) readJoins(r *command.Row, args [][]byte) bool {
 	if w.group == nil || w.reads >= maxJoinedReads || r.RunsLua() || !s.mayJoin() {
 		return false
 	}
-	if s.srv.admission.Scarce() || !s.srv.opts.Backend.HasLeader() { // it must not fail with the writes
+	if s.admission.Scarce() || !s.srv.opts.Backend.HasLeader() { // it must not fail with the writes
 		return false
 	}
 	keys := r.KeysOf(args)

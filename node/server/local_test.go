@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/redis/go-redis/v9"
 
+	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -249,7 +250,7 @@ func TestResp3Shapes(t *testing.T) {
 
 func TestMetrics(t *testing.T) {
 	reg := prometheus.NewRegistry()
-	f := start(t, Options{Registerer: reg, MaxClients: 1})
+	f := start(t, Options{Registerer: reg, Settings: fsm.Configured{"maxclients": "1"}})
 	w := dial(t, f.redis)
 	w.send("SET a 1\r\nSET b 1\r\nGET a\r\n")
 	w.expect("+OK\r\n+OK\r\n$1\r\n1\r\n")

@@ -68,7 +68,7 @@ func TestProtectedMode(t *testing.T) {
 }
 
 func TestProtectedModeOff(t *testing.T) {
-	f := start(t, Options{Unprotected: true})
+	f := start(t, Options{Settings: unprotected})
 	dial(t, f.afar(false)).ask("PING", "+PONG\r\n")
 	dial(t, f.redis).ask("CONFIG GET protected-mode", "*2\r\n$14\r\nprotected-mode\r\n$2\r\nno\r\n")
 }

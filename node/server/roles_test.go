@@ -22,6 +22,8 @@ type fullNode struct {
 	network *pipenet.Network
 }
 
+var unprotected = fsm.Configured{"protected-mode": "no"}
+
 // jobDelay is how long a job waits that could be a producer's or a worker's.
 const jobDelay = 500 * time.Millisecond
 
@@ -36,7 +38,7 @@ func onFullNode(t *testing.T, test func(t *testing.T, n fullNode)) {
 func onNode(t *testing.T, test func(t *testing.T, n fullNode)) {
 	synctest.Test(t, func(t *testing.T) {
 		network := pipenet.New()
-		n := fullNode{startOn(t, network.Host("node"), Options{Unprotected: true}), network}
+		n := fullNode{startOn(t, network.Host("node"), Options{Settings: unprotected}), network}
 		for range 20 {
 			n.write("RPUSH", "q", "job")
 		}
@@ -44,15 +46,17 @@ func onNode(t *testing.T, test func(t *testing.T, n fullNode)) {
 	})
 }
 
-// atEachLimit runs a test with a full disk, and with q at its limit.
+// atEachLimit runs a test with a full disk, with q at its limit, and with its database beyond its quota.
 func atEachLimit(t *testing.T, test func(t *testing.T, n fullNode)) {
 	t.Run("disk", func(t *testing.T) { onFullNode(t, test) })
-	t.Run("queue", func(t *testing.T) {
-		onNode(t, func(t *testing.T, n fullNode) {
-			n.from("operator").ask("CONFIG SET queue-limits q=5", "+OK\r\n")
-			test(t, n)
+	for name, limit := range map[string]string{"queue": "queue-limits q=5", "database": "db-maxmemory 0=100"} {
+		t.Run(name, func(t *testing.T) {
+			onNode(t, func(t *testing.T, n fullNode) {
+				n.from("operator").ask("CONFIG SET "+limit, "+OK\r\n")
+				test(t, n)
+			})
 		})
-	})
+	}
 }
 
 func (n fullNode) from(host string) *wire {
@@ -457,7 +461,7 @@ func TestWorkerOnAnotherNode(t *testing.T) {
 		worker := n.from("a")
 		worker.value("BRPOP q 1")
 		time.Sleep(70 * time.Minute) // a long job
-		other := fullNode{startOn(t, n.network.Host("other"), Options{Unprotected: true}), n.network}
+		other := fullNode{startOn(t, n.network.Host("other"), Options{Settings: unprotected}), n.network}
 		other.write("RPUSH", "q", "job", "job")
 		other.fillDisk()
 		var hosts string
@@ -481,7 +485,7 @@ func TestWorkerWaitsToStoreLargeJob(t *testing.T) {
 			var most atomic.Int64
 			most.Store(2 << 20)
 			network := pipenet.New()
-			n := fullNode{startOn(t, network.Host("node"), Options{Unprotected: true, LargestWrite: func() (int, int) {
+			n := fullNode{startOn(t, network.Host("node"), Options{Settings: unprotected, LargestWrite: func() (int, int) {
 				now := most.Load()
 				most.Store(2 << 20) // producers take the space again at once
 				return int(now), 8 << 20

@@ -39,14 +39,12 @@ import (
 type Options struct {
 	Backend      Backend               // the node; required
 	Passwords    []string              // of the default user; none: it needs none; see access.Control
-	MaxClients   int                   // connections to all listeners together, at least 1; CONFIG SET maxclients
 	Redirect     bool                  // a follower answers MOVED to what it cannot serve, instead of forwarding it
 	Linearizable bool                  // new connections read linearizably, instead of locally
 	SimpleDB     bool                  // the classic listeners speak simpledb's dialect, instead of classic
 	WriteTimeout time.Duration         // how long a client may stall while others wait for it; default 30 s
 	GuestTime    time.Duration         // how long a client may take to authenticate and to send its first command; default 60 s
 	ClientMemory int64                 // bytes for all clients together, beyond which they wait in turn; default: no limit; CONFIG SET maxmemory-clients
-	Unprotected  bool                  // serve clients from other machines without a password; CONFIG SET protected-mode
 	Name         string                // of the node, for CLIENT LIST
 	FirstID      int64                 // client IDs begin after it: they must be unique in the cluster
 	Version      string                // of trivet, for INFO
@@ -60,8 +58,8 @@ type Options struct {
 	Catalog      *queues.Catalog       // answers QUEUE LIST; default: that replies null
 	Queues       *queues.Recorder      // answers QUEUE HISTORY; default: one without samples
 	Feeder       Feeder                // serves PSYNC; default: replication is refused
-	// WorkerUsers names the users of workers, separated by spaces; CONFIG SET worker-users.
-	WorkerUsers string
+	// Settings are the node's own values for those that CONFIG SET has not set.
+	Settings fsm.Configured
 	// RedirectAware is Redirect for leader-aware connections alone: those that CLUSTER has told the topology.
 	RedirectAware bool
 	// Views has the gauge of the heap, and may cancel backups. Default: nothing is measured.
@@ -179,8 +177,8 @@ func New(opts Options) *Server {
 	})
 	s.latency = latency.New(s.table, opts.OnSlow)
 	s.config = &config.Parameters{
-		Settings: &s.settings, Backend: opts.Backend, MaxClients: opts.MaxClients, ClientMemory: opts.ClientMemory, RedisAddr: opts.RedisAddr,
-		Unprotected: opts.Unprotected, WorkerUsers: opts.WorkerUsers, Users: s.KnownUsers,
+		Settings: &s.settings, Backend: opts.Backend, ClientMemory: opts.ClientMemory, RedisAddr: opts.RedisAddr,
+		Users: s.KnownUsers,
 	}
 	s.admin = s.newOperatorService()
 	s.Configure(&fsm.Settings{})

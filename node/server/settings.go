@@ -33,11 +33,20 @@ func configRewrite(*session, [][]byte) resp.Value { return resp.OK }
 // configSet sets all parameters or none. A follower forwards it even if it redirects other
 // writes, since it is about all nodes.
 func configSet(s *session, args [][]byte) resp.Value {
+	_ = s.catchUp() // a value may keep parts of the present one; without a leader the write fails
 	changes, v := s.srv.config.Changes(s.Ctx, args[2:])
 	if len(changes) > 1 {
 		v, s.call.fault = s.applySettings(changes)
 	}
 	return v
+}
+
+// DefaultSetting returns the value that a setting of CONFIG SET has if nothing gives one. It is "" if that depends on the node.
+func DefaultSetting(name string) string { return config.Default(name) }
+
+// ParseSetting returns the canonical form of a value in a node's configuration.
+func ParseSetting(name, text string) (string, error) {
+	return config.Parse(name, config.Default(name), text)
 }
 
 // The rows of package fsm that settings need.
@@ -76,6 +85,7 @@ func (s *Server) limited() bool { return s.settings.Load().MaxMemory() > 0 }
 // Configure applies the cluster's settings. The node calls it when an entry has changed
 // them or a state was restored. It must not block.
 func (s *Server) Configure(settings *fsm.Settings) {
+	settings = s.opts.Settings.Apply(settings)
 	if old := s.settings.Swap(settings); old != nil && requestLimits(old) != requestLimits(settings) {
 		s.throttle.Reset()
 	}
@@ -96,7 +106,7 @@ func requestLimits(settings *fsm.Settings) (values [3]string) {
 
 // maxClients is how many connections there may be.
 func (s *Server) maxClients() int {
-	return int(s.settings.Load().Int("maxclients", int64(s.opts.MaxClients)))
+	return int(s.settings.Load().Int("maxclients", config.DefaultMaxClients))
 }
 
 // idleCheck is how often idle clients and late newcomers are looked for.

@@ -127,7 +127,7 @@ func (p *submission) describe() (r admission.Request) {
 	}
 	args := p.rest.First()[w.requests[at].wrapped:]
 	r = admission.Describe(w.rows[at].Command, args)
-	r.Exempt = isJobAction(args) && (!p.s.srv.admission.Scarce() || pausesQueue(args))
+	r.Exempt = isJobAction(args) && (!p.s.admission.Scarce() || pausesQueue(args))
 	for r.Alike = 1; at+r.Alike < len(w.rows) && w.rows[at+r.Alike] == w.rows[at]; {
 		r.Alike++
 	}

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -51,7 +50,6 @@ func startOn(t testing.TB, memory transport.Network, opts Options) *fixture {
 	}
 	opts.RunID = strings.Repeat("ab", 20)
 	opts.Version = "0.0.0"
-	opts.MaxClients = cmp.Or(opts.MaxClients, 10_000)
 	f.Server = New(opts)
 	f.node.deliver, f.node.configure, f.node.called = f.Deliver, f.Configure, f.Called
 	f.node.users, f.node.refused, f.node.tracked = f.SetUsers, f.Refused, &f.Tracked
@@ -247,7 +245,7 @@ func TestHalfClosedClientGetsItsReplies(t *testing.T) {
 }
 
 func TestMaxClients(t *testing.T) {
-	f := start(t, Options{MaxClients: 2})
+	f := start(t, Options{Settings: fsm.Configured{"maxclients": "2"}})
 	a := dial(t, f.redis)
 	a.ask("PING", "+PONG\r\n") // or the next client could take its place
 	dial(t, f.classic).ask("+PING", "+PONG\r\n")

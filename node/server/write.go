@@ -122,7 +122,7 @@ func (s *session) write(r *command.Row, args [][]byte, typed []bool) error {
 	s.feeds.ShowMonitors(r, args)
 	s.feeds.TrackLogged(r, args)
 	if r.Special && workarounds.IsPoll(r.Command, args) {
-		args = workarounds.LimitPoll(args, s.peek, s.srv.admission)
+		args = workarounds.LimitPoll(args, s.peek, &s.admission)
 	}
 	c, name, sent, number := r.Command, args[0], len(args), s.popNumber(r, args)
 	fetches, takes := r.Fetches(args), r.MayTake(args)

@@ -109,7 +109,7 @@ func contents(t testing.TB, file string, moment time.Time) map[string]string {
 		return v
 	}
 	all := map[string]string{}
-	for db := range fsm.Databases {
+	for db := range fsm.FirstDatabases {
 		run("SELECT", fmt.Sprint(db))
 		for _, key := range run("KEYS", "*").Elems {
 			all[fmt.Sprintf("%d %q", db, key.Str)] = fmt.Sprint(run("PEXPIRETIME", key.Str).Int, run("DUMP", key.Str).Str)

@@ -3,7 +3,6 @@ package exec
 import (
 	"fmt"
 
-	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -35,8 +34,8 @@ type Overview struct {
 
 func (s *Store) overview() *Overview {
 	o := &Overview{Replicated: s.Replicated, Loads: s.Loads}
-	for db := range keyspace.Databases {
-		o.Keys += s.Keys.DBs[db].Len()
+	for _, k := range s.Keys.DBs.Visible {
+		o.Keys += k.Len()
 	}
 	return o
 }

@@ -77,6 +77,8 @@ func (tx *Tx) Short() bool { return tx.st.Shortage.Active() }
 // BeginActivity starts to record what a request does, if it is Judged. Single says that it is a single command that may store data.
 func (tx *Tx) BeginActivity(single bool) {
 	tx.growth = quota.Growth{}
+	tx.visits = tx.visits[:0]
+	tx.visits.add(tx.st.Quotas(), tx.DB)
 	tx.Activity = limits.NewActivity(tx.st.Gauges(), single)
 }
 
@@ -93,6 +95,9 @@ func (s *Store) updateShortage() {
 // Screen returns a limits.Rejection if a command that is not part of a transaction is refused without running it, else nil.
 func (tx *Tx) Screen(c *Command, args [][]byte) (why any) {
 	s := tx.st
+	if why = s.Quotas().screen(tx.DB, c.Row, args, tx.Permit); why != nil && !tx.Skip {
+		return why
+	}
 	switch {
 	case !tx.Short() || tx.Skip:
 	case tx.Has(level.Permits):
@@ -121,7 +126,13 @@ func (tx *Tx) Judge(byNode bool) (why any) {
 		return nil
 	}
 	s := tx.st
-	if why = tx.growth.Judge(&tx.Activity); why != nil || !tx.Short() {
+	if why = tx.growth.Judge(&tx.Activity); why != nil {
+		return why
+	}
+	if q := s.Quotas(); !byNode && q.all != nil {
+		why = tx.visits.judge(q, &tx.Activity, tx.Permit) // its record changes only with keys, so a later rejection rolls that back
+	}
+	if why != nil || !tx.Short() {
 		return why
 	}
 	if !tx.Has(level.Permits) {

@@ -54,12 +54,12 @@ func eventOf(tx *Tx, c *Command, args [][]byte) string {
 	case "FLUSHALL":
 		return fmt.Sprintf("%sFLUSHALL of %d keys", replication.FlushEvent, s.overview().Keys)
 	case "FLUSHDB", "FLUSH", "CLASSIC|FLUSH", "SIMPLEDB|FLUSH", "SIMPLEDB|FLUSHALL":
-		return fmt.Sprintf("%sFLUSHDB of %d keys in database %d", replication.FlushEvent, s.Keys.DBs[tx.DB].Len(), tx.DB)
+		return fmt.Sprintf("%sFLUSHDB of %d keys in database %d", replication.FlushEvent, s.Keys.DBs.At(tx.DB).Len(), tx.DB)
 	case "SWAPDB":
 		return fmt.Sprintf("%sSWAPDB %.2s %.2s", replication.FlushEvent, args[1], args[2])
 	case "DEL", "UNLINK", "DELETE":
 		for _, key := range args[1:] {
-			o := s.Keys.DBs[tx.DB].Get(key)
+			o := s.Keys.DBs.At(tx.DB).Get(key)
 			if o != nil && (o.Kind == keyspace.List || o.Kind == keyspace.ZSet || o.Kind == keyspace.Stream) && o.Length() >= leastPurge {
 				return fmt.Sprintf("%s%s of %d elements in database %d: %.200s", replication.PurgeEvent, c.Name, o.Length(), tx.DB, key)
 			}

@@ -50,7 +50,7 @@ func (s *Store) RemoveExpired(db int, o *keyspace.Object) {
 // and returns how many it removed.
 func (s *Store) RemoveFields(db int, o *keyspace.Object, most int) int {
 	s.touch(db, o.Key, 0)
-	k := &s.Keys.DBs[db]
+	k := s.Keys.DBs.At(db)
 	o = s.Keys.Own(k, []byte(o.Key), o)
 	names := s.dueFields(o, most)
 	s.propagateExpiredFields(db, o, most)

@@ -2,6 +2,7 @@ package exec
 
 import (
 	"container/heap"
+	"iter"
 	"math"
 
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
@@ -9,6 +10,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/level5"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
+	"github.com/trivetdb/trivet/fsm/value"
 )
 
 // Other numbers need a new level.
@@ -75,7 +77,11 @@ func (p Policy) evictable() int {
 	if p.margin < 0 {
 		return 0
 	}
-	if bytes := p.store.Keys.Volatile() - 2*p.margin; bytes >= p.margin {
+	return beyondSpared(p.store.Keys.Volatile(), p.margin)
+}
+
+func beyondSpared(volatile, margin int) int {
+	if bytes := volatile - 2*margin; bytes >= margin {
 		return bytes
 	}
 	return 0
@@ -96,35 +102,48 @@ func (p Policy) Evict() {
 		return
 	}
 	s := p.store
-	victims := p.victims()
+	maxBytes, maxPinned := p.goals()
+	extraBytes, extraPinned := int(s.Bytes())-(maxBytes-p.margin), s.Keys.Pinned()-(maxPinned-p.margin)
+	s.evict(byDeadline{s, p.margin, s.Keys.Earliest(), s.Keys.Volatile()}.victims(extraBytes, extraPinned))
+}
+
+// evict deletes the keys that a policy has chosen.
+func (s *Store) evict(victims []keyspace.Key) {
 	for _, v := range victims {
-		o := s.Keys.DBs[v.DB].Get([]byte(v.Name))
+		o := s.Keys.DBs.At(v.DB).Get([]byte(v.Name))
 		if o.Expired(s.Now) {
 			s.RemoveExpired(v.DB, o)
 			continue
 		}
 		s.remove(v.DB, o, s.Keys.Index)
 		s.EvictedKeys++
+		s.Keys.CountEviction(v.DB)
 		s.notify(v.DB, notify.Evicted, "evicted", o.Key)
 	}
 	s.Entry.EndsWindow = true // the undo log holds what was freed
 }
 
-// victims returns the keys that have to go.
-func (p Policy) victims() (keys []keyspace.Key) {
+// byDeadline chooses among some volatile keys as a Policy does.
+type byDeadline struct {
+	store     *Store
+	margin    int
+	deadlines iter.Seq2[int, *value.Deadline] // with their databases, the earliest first
+	volatile  int                             // the bytes of their keys
+}
+
+// victims returns the keys that have to go to free so many bytes, and so many pinned ones.
+func (p byDeadline) victims(extraBytes, extraPinned int) (keys []keyspace.Key) {
 	s := p.store
-	maxBytes, maxPinned := p.goals()
-	extraBytes, extraPinned := int(s.Bytes())-(maxBytes-p.margin), s.Keys.Pinned()-(maxPinned-p.margin)
 	take := func(c candidate) {
 		keys = append(keys, c.Key)
 		extraBytes, extraPinned = max(extraBytes, 0)-c.bytes, max(extraPinned, 0)-c.pinned
 	}
-	first, unseen, recent, seen := p.margin, s.Keys.Volatile(), recentKeys{}, 0
-	for db, d := range s.Keys.Earliest() {
+	first, unseen, recent, seen := p.margin, p.volatile, recentKeys{}, 0
+	for db, d := range p.deadlines {
 		if unseen <= 0 {
 			break
 		}
-		o := s.Keys.DBs[db].Get([]byte(d.Key))
+		o := s.Keys.DBs.At(db).Get([]byte(d.Key))
 		c := candidate{Key: keyspace.Key{DB: db, Name: d.Key}, rev: o.Rev, place: seen}
 		c.bytes, c.pinned = s.Keys.Frees(o)
 		if s.Keys.JobKeys.IsLock(d.Key) { // it counts as written last, since results may live no longer
@@ -149,7 +168,7 @@ func (p Policy) victims() (keys []keyspace.Key) {
 	return keys
 }
 
-// A candidate is a key with a deadline, and what it would free.
+// A candidate is a key that may be evicted, and what it would free.
 type candidate struct {
 	keyspace.Key
 	bytes, pinned int

@@ -4,7 +4,6 @@ import (
 	"cmp"
 
 	"github.com/trivetdb/trivet/fsm/cost"
-	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -180,11 +179,16 @@ func (tx *Tx) ForgetPops(chosen func(*Delivery) bool) int {
 }
 
 // ForgetPopsOf forgets what was popped from a database that is flushed.
-func (tx *Tx) ForgetPopsOf(db int) {
-	tx.ForgetPops(func(p *Delivery) bool { return p.DB == db })
+func (tx *Tx) ForgetPopsOf(db int) { tx.ForgetPopsBetween(db, db+1) }
+
+// ForgetPopsBetween is ForgetPopsOf for the databases from first up to, but without, end.
+func (tx *Tx) ForgetPopsBetween(first, end int) {
+	tx.ForgetPops(func(p *Delivery) bool { return first <= p.DB && p.DB < end })
 	if t := &tx.st.Transit; t.Bytes > 0 {
 		tx.st.Keys.Undo.NoteWrite() // the database may be empty
-		t.Return(t.Bytes, db)
+		if first <= t.DB && t.DB < end {
+			t.Return(t.Bytes, t.DB)
+		}
 	}
 }
 
@@ -291,7 +295,7 @@ func (all *Deliveries) Decode(d *value.Decoder, at uint64, origins map[uint64]La
 				p.Elems = append(p.Elems, resp.Str(known.intern(d.String())))
 			}
 		}
-		if end > endNone || p.DB >= keyspace.Databases || p.ID == 0 || len(p.Elems)+len(p.Items) == 0 {
+		if end > endNone || p.ID == 0 || len(p.Elems)+len(p.Items) == 0 {
 			d.Fail("pop that is wrong")
 		}
 		all.keep(&p, p.bytes())

@@ -9,9 +9,9 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-// Judged reports whether requests are judged by their Activity: in a shortage, and while any queue has a limit.
+// Judged reports whether requests are judged by their Activity: in a shortage, and while any queue or database has a limit.
 func (tx *Tx) Judged() bool {
-	return tx.Short() || tx.st.Settings.QueueLimits() != nil
+	return tx.Short() || tx.st.Settings.QueueLimits() != nil || tx.st.Settings.Quotas() != nil
 }
 
 // Queues measures the queues of the selected database.

@@ -62,7 +62,7 @@ func (s *Store) AddSignal(sig Signal) {
 	switch n := len(s.Signals); {
 	case !s.Listens, n > MaxSignals, n > 0 && s.Signals[n-1] == sig:
 	case n == MaxSignals:
-		for db := range keyspace.Databases {
+		for db := range s.Settings.Databases() {
 			s.Signals = append(s.Signals, Signal{DB: db, All: true})
 		}
 	default:

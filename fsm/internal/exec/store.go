@@ -55,6 +55,8 @@ type Replicated struct {
 	Link       replication.Link
 	Setback    Setback
 	Skipped    []uint64 // indexes of the entries that an operator had left out
+
+	FullDatabases limits.FullDatabases
 }
 
 // Feeds reports whether the feed is on.
@@ -70,7 +72,7 @@ type counters struct {
 	Overruns      uint64 // requests ended at a limit
 	ExpiredKeys   uint64
 	ExpiredFields uint64
-	EvictedKeys   uint64 // by the Policy
+	EvictedKeys   uint64 // by any policy
 }
 
 // entryNotes are what is known about the running entry.
@@ -115,6 +117,7 @@ func (s *Store) BeginEntry() {
 		s.Transit.Expire(s.Now)
 		s.updateShortage()
 	}
+	s.Quotas().update()
 	s.Entry.pinned.draw(s, s.Entry.pinnedBefore)
 }
 

@@ -45,6 +45,7 @@ type Tx struct {
 	limits.Permit
 	Activity limits.Activity // of the request, if it is Judged
 	growth   quota.Growth
+	visits   visits
 
 	Listed Listing // only in a script that pops
 
@@ -77,8 +78,8 @@ func (s *Store) ReuseTx(tx *Tx, write bool) *Tx {
 	return tx
 }
 
-// Keys returns the selected database.
-func (tx *Tx) Keys() *keyspace.DB { return &tx.st.Keys.DBs[tx.DB] }
+// Keys returns the selected database. Ask again after a write, which may open it.
+func (tx *Tx) Keys() *keyspace.DB { return tx.st.Keys.DBs.At(tx.DB) }
 
 // Keyspace returns all databases. Changes through it are seen by no client, so they are for the hidden ones.
 func (tx *Tx) Keyspace() *keyspace.Keyspace {
@@ -155,7 +156,7 @@ func (tx *Tx) Convert(key []byte, o *keyspace.Object) *keyspace.Object {
 	if tx.st.signals() {
 		tx.signalGone(key, tx.Keys().Get(key))
 	}
-	kept, added := tx.st.Keys.Put(tx.Keys(), key, o)
+	kept, added := tx.st.Keys.Put(tx.st.Keys.DBs.Open(tx.DB), key, o)
 	if added {
 		tx.Notify(notify.New, "new", key)
 	}
@@ -233,7 +234,7 @@ func (tx *Tx) Clear(db int) {
 	s.Measure()
 	s.AddSignal(Signal{DB: db, All: true})
 	s.TouchAll()
-	s.Changes += uint64(s.Keys.DBs[db].Len())
+	s.Changes += uint64(s.Keys.DBs.At(db).Len())
 	s.Keys.Clear(db)
 	if s.Flowing {
 		s.flow(db, "", 0, 0)
@@ -252,6 +253,8 @@ func SwapDatabases(tx *Tx, first, second int) {
 	tx.AboutToChange()
 	s := tx.st
 	s.Measure()
+	tx.visits.add(s.Quotas(), first)
+	tx.visits.add(s.Quotas(), second)
 	s.Keys.Swap(first, second)
 	s.ReplaceAll()
 	s.Changes++

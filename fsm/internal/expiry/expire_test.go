@@ -61,8 +61,8 @@ func TestExpiryIsInOrderAndBounded(t *testing.T) {
 // due returns all deadlines, and the database of each.
 func due(s *fsm.State) map[*value.Deadline]int {
 	all := map[*value.Deadline]int{}
-	for db := range fsmtest.StoreOf(s).Keys.DBs {
-		for o := range fsmtest.StoreOf(s).Keys.DBs[db].All() {
+	for db := range fsmtest.StoreOf(s).Keys.DBs.All {
+		for o := range fsmtest.StoreOf(s).Keys.DBs.At(db).All() {
 			if o.Due != nil {
 				all[o.Due] = db
 			}

@@ -37,7 +37,7 @@ func (h shift) apply() {
 	tx := h.store.NewTx(true)
 	for db := range keyspace.Databases {
 		tx.DB = db
-		for _, o := range slices.Collect(h.store.Keys.DBs[keyspace.JobsDB+db].All()) {
+		for _, o := range slices.Collect(h.store.Keys.DBs.At(keyspace.JobsDB + db).All()) {
 			h.moveJobs(tx, jobs.Table(o.Key[0]), []byte(o.Key[1:]))
 		}
 	}
@@ -52,7 +52,7 @@ func (h shift) moveKeys() {
 		near = append(near, keyspace.Key{DB: db, Name: d.Key})
 	}
 	for _, key := range near {
-		k, name := &h.store.Keys.DBs[key.DB], []byte(key.Name)
+		k, name := h.store.Keys.DBs.At(key.DB), []byte(key.Name)
 		o := k.Get(name)
 		h.store.Keys.SetDeadline(k, name, o, o.ExpireAt()-h.by)
 	}

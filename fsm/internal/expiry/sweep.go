@@ -92,8 +92,10 @@ func (w *Sweep) Reclaim(b *limits.Budget) {
 
 // expiringKeys returns how many keys of all databases have a deadline.
 func (w *Sweep) expiringKeys() (n int) {
-	for db := range w.store.Keys.DBs[:keyspace.JobsDB] {
-		n += w.store.Keys.DBs[db].Expiring()
+	for db, k := range w.store.Keys.DBs.All {
+		if db < keyspace.JobsDB {
+			n += k.Expiring()
+		}
 	}
 	return n
 }
@@ -101,11 +103,11 @@ func (w *Sweep) expiringKeys() (n int) {
 // NextDue returns the earliest deadline of a key or field in the first dbs databases, and its
 // database, the lowest one if several are equal. It returns nil if nothing expires.
 func NextDue(s *keyspace.Keyspace, dbs int) (d *value.Deadline, db int) {
-	for i := range s.DBs[:dbs] {
-		if s.DBs[i].Size == 0 { // most are, and each entry looks here
+	for i, k := range s.DBs.All {
+		if i >= dbs || k.Size == 0 {
 			continue
 		}
-		for _, due := range [...]*value.Deadline{s.DBs[i].Due.First(), s.DBs[i].Hashes.First()} {
+		for _, due := range [...]*value.Deadline{k.Due.First(), k.Hashes.First()} {
 			if due != nil && (d == nil || due.At < d.At) {
 				d, db = due, i
 			}
@@ -124,7 +126,7 @@ func (w *Sweep) removeEarliest(dbs, most int) (n int) {
 		}
 		if db >= keyspace.JobsDB {
 			n += w.jobsDue(db, d.Key, most-n)
-		} else if o := w.store.Keys.DBs[db].Get([]byte(d.Key)); o.Expired(w.store.Now) {
+		} else if o := w.store.Keys.DBs.At(db).Get([]byte(d.Key)); o.Expired(w.store.Now) {
 			w.store.RemoveExpired(db, o)
 			n++
 		} else {
@@ -155,14 +157,14 @@ func (w *Sweep) returnJobs(most int) (n int) {
 // starves, and those that have just become due, so that a queue without a backlog stays on time.
 func (w *Sweep) dueTables() (tables []keyspace.Key) {
 	var due []int
-	for db := keyspace.JobsDB; db < keyspace.AllDBs; db++ {
-		if first := w.store.Keys.DBs[db].Hashes.First(); first != nil && first.At <= w.store.Now {
+	for db, k := range w.store.Keys.DBs.All {
+		if first := k.Hashes.First(); db >= keyspace.JobsDB && first != nil && first.At <= w.store.Now {
 			due = append(due, db)
 		}
 	}
 	for _, db := range due {
-		half := maxTablesPerRound / len(due) / 2
-		w.store.Keys.DBs[db].Hashes.Ends(w.store.Now, half, func(key string) { tables = append(tables, keyspace.Key{DB: db, Name: key}) })
+		half := max(maxTablesPerRound/len(due)/2, 1)
+		w.store.Keys.DBs.At(db).Hashes.Ends(w.store.Now, half, func(key string) { tables = append(tables, keyspace.Key{DB: db, Name: key}) })
 	}
 	return tables
 }

@@ -180,7 +180,7 @@ var Tails = map[string][][]string{
 	"GEORADIUS_RO":         {{"15", "37", "500", "km"}, {"15", "37", "5000", "km", "WITHDIST"}},
 	"GEORADIUSBYMEMBER_RO": {{"a", "500", "km"}, {"b", "5000", "km", "WITHCOORD", "DESC"}},
 	"SETTINGS|DISK":        {{"1000000000000", "1"}},
-	"SETTINGS|SET":         {{"maxmemory", "30000"}, {"maxmemory", fsm.Unset}, {"maxmemory", fsm.Unset}, {"maxmemory", fsm.Unset}, {fsm.MemoryFlag, "90000"}, {fsm.MemoryFlag, "0"}, {fsm.MemoryFlag, "0"}, {"notify-keyspace-events", "AKEmn"}, {"notify-keyspace-events", "AocKSTIV"}, {"notify-keyspace-events", ""}},
+	"SETTINGS|SET":         {{"maxmemory", "30000"}, {"maxmemory", fsm.Unset}, {"maxmemory", fsm.Unset}, {"maxmemory", fsm.Unset}, {"maxmemory-flag", "90000"}, {"maxmemory-flag", "0"}, {"maxmemory-flag", "0"}, {"notify-keyspace-events", "AKEmn"}, {"notify-keyspace-events", "AocKSTIV"}, {"notify-keyspace-events", ""}},
 }
 
 // OnlyTails are rows that take no other arguments: those would stop the node.

@@ -19,10 +19,10 @@ import (
 // FlattenStrings makes all strings of a state plain ones, as a restore does.
 func FlattenStrings(s *fsm.State) {
 	store := StoreOf(s)
-	for db := range store.Keys.DBs {
-		for o := range store.Keys.DBs[db].All() {
+	for _, k := range store.Keys.DBs.All {
+		for o := range k.All() {
 			if _, long := o.Value().(*value.LongString); long {
-				store.Keys.Own(&store.Keys.DBs[db], []byte(o.Key), o).SetText(o.Text().String())
+				store.Keys.Own(k, []byte(o.Key), o).SetText(o.Text().String())
 				store.Measure()
 			}
 		}

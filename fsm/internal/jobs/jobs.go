@@ -81,7 +81,7 @@ func (j Job) Dead() bool { return j.Most > 0 && j.Tries >= j.Most }
 // TableOf returns a table of a list, or nil if it has nothing. It must not be changed.
 func TableOf(tx *exec.Tx, t Table, list []byte) *value.ExpiringHash {
 	tx.Charge(cost.Lookup + cost.Made(len(list)))
-	if o := tx.Keyspace().DBs[keyspace.JobsDB+tx.DB].Get(t.key(list)); o != nil {
+	if o := tx.Keyspace().DBs.At(keyspace.JobsDB + tx.DB).Get(t.key(list)); o != nil {
 		return o.Value().(*value.ExpiringHash)
 	}
 	return nil
@@ -89,7 +89,7 @@ func TableOf(tx *exec.Tx, t Table, list []byte) *value.ExpiringHash {
 
 // Count returns how many jobs a table of a list has. It charges no steps.
 func Count(tx *exec.Tx, t Table, list []byte) int {
-	if o := tx.Keyspace().DBs[keyspace.JobsDB+tx.DB].Get(t.key(list)); o != nil {
+	if o := tx.Keyspace().DBs.At(keyspace.JobsDB + tx.DB).Get(t.key(list)); o != nil {
 		return o.Length()
 	}
 	return 0
@@ -130,7 +130,7 @@ func SeenID(tx *exec.Tx, list []byte, id string) bool {
 
 // Put sets a field of a table and its deadline, in milliseconds since 1970.
 func Put(tx *exec.Tx, t Table, list []byte, name, element string, at int64) {
-	k, key := &tx.Keyspace().DBs[keyspace.JobsDB+tx.DB], t.key(list)
+	k, key := tx.Keyspace().DBs.Open(keyspace.JobsDB+tx.DB), t.key(list)
 	h := value.NewExpiringHash(value.NewHash(tx.Epoch()))
 	o := k.Get(key)
 	if o != nil {
@@ -148,7 +148,7 @@ func Put(tx *exec.Tx, t Table, list []byte, name, element string, at int64) {
 
 // Retime changes the deadline of a field of a table, which must be there. It does not load the job.
 func Retime(tx *exec.Tx, t Table, list []byte, name string, at int64) {
-	k, key := &tx.Keyspace().DBs[keyspace.JobsDB+tx.DB], t.key(list)
+	k, key := tx.Keyspace().DBs.Open(keyspace.JobsDB+tx.DB), t.key(list)
 	timeJob(tx, tx.Keyspace().Own(k, key, k.Get(key)).Value().(*value.ExpiringHash), name, at)
 }
 
@@ -159,7 +159,7 @@ func timeJob(tx *exec.Tx, h *value.ExpiringHash, name string, at int64) {
 
 // Drop removes a field of a table, which must be there.
 func Drop(tx *exec.Tx, t Table, list []byte, name string) {
-	k, key := &tx.Keyspace().DBs[keyspace.JobsDB+tx.DB], t.key(list)
+	k, key := tx.Keyspace().DBs.Open(keyspace.JobsDB+tx.DB), t.key(list)
 	o := tx.Keyspace().Own(k, key, k.Get(key))
 	h := o.Value().(*value.ExpiringHash)
 	if h.Remove(name); h.Size() == 0 {

@@ -13,7 +13,7 @@ import (
 //
 //	blocks   mark { count(v) ( records(s) | 0 stub n(v) { dead(v) } ) } 0
 //
-// The mark is the database's number plus blocksMark. A stored block still has its dead records, so a bitmap of n words follows.
+// The mark is blocksMark with the database's number. A stored block still has its dead records, so a bitmap of n words follows.
 const blocksMark = 100
 
 // Packed reports whether the view has packed keys, which an image takes as they are.
@@ -22,9 +22,9 @@ func (f *View) Packed() bool { return anyPacked(&f.DBs) }
 // Packed reports whether any key is packed.
 func (s *Keyspace) Packed() bool { return anyPacked(&s.DBs) }
 
-func anyPacked(dbs *[AllDBs]DB) bool {
-	for db := range dbs {
-		if dbs[db].packedKeys() > 0 {
+func anyPacked(dbs *Table) bool {
+	for _, k := range dbs.All {
+		if k.packedKeys() > 0 {
 			return true
 		}
 	}
@@ -39,7 +39,7 @@ func (k *DB) packedKeys() (n int) {
 }
 
 func (k *DB) encodeBlocks(e *value.Encoder, db int) {
-	e.Byte(byte(blocksMark + db))
+	encodeNumber(e, blocksMark, db)
 	for _, sh := range k.shards.used {
 		for p := range sh.packs.all {
 			if p.live > 0 && !e.Failed() {
@@ -97,11 +97,11 @@ func (d *Loader) pack(n uint64) pack {
 // blocks reads what encodeBlocks wrote behind the mark.
 func (d *Loader) blocks(db int) {
 	s := d.into
-	if !s.Eviction.packs(d.level()) || db >= len(s.DBs) || s.DBs[db].Size > s.DBs[db].pagedKeys() {
+	if !s.Eviction.packs(d.level()) || d.Err != nil || s.DBs.At(db).Size > s.DBs.At(db).pagedKeys() {
 		d.Fail("database %d in blocks", db)
 		return
 	}
-	k := &s.DBs[db]
+	k := s.DBs.Open(db)
 	for n := d.Uvarint(); n > 0 && d.Err == nil; n = d.Uvarint() {
 		next := d.pack(n)
 		hash, z := d.indexBlock(k, &next, n)

@@ -68,8 +68,8 @@ func (s *Keyspace) report(u *Change, length int, resized func(db int, key string
 	if kind := u.object.Kind; kind == Hash || kind == Set || length == u.length {
 		return
 	}
-	for db := range s.DBs {
-		if &s.DBs[db] == u.in {
+	for db, k := range s.DBs.All {
+		if k == u.in {
 			resized(db, u.object.Key, length-u.length, length)
 			return
 		}

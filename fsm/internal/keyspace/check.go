@@ -17,8 +17,8 @@ import (
 // It is for tests.
 func (s *Keyspace) Check() error {
 	var errs []error
-	for db := range s.DBs {
-		if err := s.checkDB(&s.DBs[db]); err != nil {
+	for db, k := range s.DBs.All {
+		if err := s.checkDB(k); err != nil {
 			errs = append(errs, fmt.Errorf("db %d: %w", db, err))
 		}
 	}

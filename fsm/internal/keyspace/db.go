@@ -114,6 +114,9 @@ func (k *DB) Live(key []byte, now int64) *Object {
 // writable returns the shard of a key's hash, copied if a frozen view shares it.
 func (s *Keyspace) writable(k *DB, hash uint64) *shard {
 	if k.shards == nil {
+		if k == &unopened {
+			panic("write to a database that is not open")
+		}
 		k.shards = make(shardList, shards/groupSize)
 	}
 	at := hash >> (64 - shardBits)
@@ -382,4 +385,8 @@ func (s *Keyspace) SetDeadline(k *DB, key []byte, o *Object, at int64) {
 }
 
 // Remember makes the next Get of o quick. Only a write may call it, since reads run side by side.
-func (k *DB) Remember(o *Object) { k.last = o }
+func (k *DB) Remember(o *Object) {
+	if k.last != o { // so a database that is not open stays as it is
+		k.last = o
+	}
+}

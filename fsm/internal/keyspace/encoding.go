@@ -2,7 +2,6 @@ package keyspace
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
@@ -10,11 +9,13 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-// EncodeKeys writes each database that has keys, after its number plus one.
+// keysMark is that of a database's loose keys; see encodeNumber.
+const keysMark = 1
+
+// EncodeKeys writes each database that has keys, after a mark with its number.
 func (f *View) EncodeKeys(e *value.Encoder) {
 	n := 0
-	for db := range f.DBs {
-		k := &f.DBs[db]
+	for db, k := range f.DBs.All {
 		size, objects := k.Size, k.All()
 		if e.Image() && k.packedKeys() > 0 {
 			if k.pagedKeys() > 0 {
@@ -26,7 +27,7 @@ func (f *View) EncodeKeys(e *value.Encoder) {
 		if size == 0 {
 			continue
 		}
-		e.Byte(byte(db + 1))
+		encodeNumber(e, keysMark, db)
 		e.Uvarint(uint64(size))
 		for o := range objects {
 			if n++; n%1024 == 0 && e.Failed() { // a cancelled view must be released soon
@@ -166,32 +167,4 @@ func (k Kind) plain() Kind {
 		return Hash
 	}
 	return k
-}
-
-// Swapped reports whether any database was ever swapped.
-func (f *View) Swapped() bool {
-	return slices.ContainsFunc(f.DBs[:Databases], func(k DB) bool { return k.Rev != 0 })
-}
-
-// EncodeSwaps writes the index of each database's last swap.
-func (f *View) EncodeSwaps(e *value.Encoder) {
-	for db := range f.DBs[:Databases] {
-		e.Uvarint(f.DBs[db].Rev)
-	}
-}
-
-// DecodeSwaps reads what EncodeSwaps wrote.
-func (s *Keyspace) DecodeSwaps(d *value.Decoder) {
-	newest := uint64(0)
-	for db := range s.DBs[:Databases] {
-		k := &s.DBs[db]
-		if k.Rev != 0 || k.Size != 0 {
-			d.Fail("second list of swaps, or one too late")
-		}
-		k.Rev = d.Uvarint()
-		newest = max(newest, k.Rev)
-	}
-	if newest == 0 || newest > s.Index {
-		d.Fail("swap of another time")
-	}
 }

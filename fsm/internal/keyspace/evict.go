@@ -59,7 +59,7 @@ func (s *Keyspace) newPass(snapshot bool, sparse func(*value.Segment) bool, forU
 // Evict goes on with a pass for about so many bytes of work, and reports whether it is done. It may drop the undo log.
 func (s *Keyspace) Evict(p *Pass, work int) (done bool) {
 	for p.spiller.Left = work; p.spiller.Left > 0; {
-		if p.db == len(s.DBs) {
+		if p.db == AllDBs {
 			if p.packer.loose {
 				s.inherited = 0
 			}
@@ -68,7 +68,7 @@ func (s *Keyspace) Evict(p *Pass, work int) (done bool) {
 			}
 			return true
 		}
-		switch k := &s.DBs[p.db]; {
+		switch k := s.DBs.At(p.db); {
 		case len(p.keys) > 0:
 			p.visitKey(s, k)
 		case p.unpacked:

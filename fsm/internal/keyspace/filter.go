@@ -27,7 +27,7 @@ const searchKeys = 8192
 // Search returns the keys that the Filter chooses in a part of a database, in an order that differs between
 // nodes. The first cursor is 0, and so is next after the last part.
 func (s *Keyspace) Search(db, cursor int) (found []Found, next int) {
-	k, filter, seen := &s.DBs[db], &s.Eviction.Filter, 0
+	k, filter, seen := s.DBs.At(db), &s.Eviction.Filter, 0
 	look := func(name string, kind Kind) {
 		seen++
 		if filter.wants(name, kind) {

@@ -66,8 +66,8 @@ func (p *fingerprinter) addPaged() {
 	}
 	var runs []placed
 	keys := 0
-	for db := range p.view.DBs {
-		for _, sh := range p.view.DBs[db].shards.used {
+	for db, k := range p.view.DBs.All {
+		for _, sh := range k.shards.used {
 			for x, r := range sh.packs.runs {
 				runs = append(runs, placed{db, x, r})
 				keys += int(r.live)
@@ -105,8 +105,8 @@ func (p *fingerprinter) addText(db int, r *record) {
 
 // checkStored spoils the sum if a stored block has changed. Nothing else reads those before the next start.
 func (p *fingerprinter) checkStored() {
-	for db := range p.view.DBs {
-		for _, sh := range p.view.DBs[db].shards.used {
+	for _, k := range p.view.DBs.All {
+		for _, sh := range k.shards.used {
 			for pack := range sh.packs.all {
 				if !pack.isStored() || p.failed() {
 					continue
@@ -127,8 +127,8 @@ func (p *fingerprinter) failed() bool {
 // walk calls packed with each record of a block, and loose with each loose key.
 func (p *fingerprinter) walk(packed func(db int, r *record, in *block), loose func(db int, o *Object)) {
 	var r record
-	for db := range p.view.DBs {
-		for _, sh := range p.view.DBs[db].shards.used {
+	for db, k := range p.view.DBs.All {
+		for _, sh := range k.shards.used {
 			if p.failed() {
 				return
 			}
@@ -149,7 +149,11 @@ func (p *fingerprinter) walk(packed func(db int, r *record, in *block), loose fu
 
 // begin starts the head of a key, which is all but its value. The name follows.
 func (p *fingerprinter) begin(db int, form Kind, at int64, rev uint64) []byte {
-	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(append(p.head[:0], byte(db), byte(form)), uint64(at)), rev)
+	head := append(p.head[:0], codeOf(db), byte(form))
+	if head[0] == wideCode {
+		head = binary.LittleEndian.AppendUint16(head, uint16(db))
+	}
+	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(head, uint64(at)), rev)
 }
 
 func (p *fingerprinter) packedHead(db int, r *record) uint64 {

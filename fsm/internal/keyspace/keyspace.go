@@ -8,13 +8,6 @@ import (
 	"github.com/trivetdb/trivet/fsm/value"
 )
 
-const (
-	Databases  = 16                 // that SELECT reaches
-	ScheduleDB = Databases          // holds simpledb's schedule, out of reach of the commands for keys
-	JobsDB     = ScheduleDB + 1     // holds the jobs that are out of the lists of database 0; the next ones, of the others
-	AllDBs     = JobsDB + Databases // the number of databases with the hidden ones
-)
-
 // A Key names a key of a database.
 type Key struct {
 	DB   int
@@ -25,7 +18,7 @@ type Key struct {
 type Keyspace struct {
 	Index      uint64 // of the log entry applied last
 	Level      uint64 // of the cluster
-	DBs        [AllDBs]DB
+	DBs        Table
 	Tombstones tombstones // recently deleted keys
 	JobKeys    JobKeys    // see SetJobKeys
 
@@ -47,11 +40,7 @@ type Keyspace struct {
 
 // Empty returns an empty keyspace.
 func Empty() Keyspace {
-	s := Keyspace{epoch: 1, freezes: 1, JobKeys: JobKeys{HoldsJob: never, IsLock: never}}
-	for db := JobsDB; db < AllDBs; db++ {
-		s.DBs[db] = newJobDB()
-	}
-	return s
+	return Keyspace{epoch: 1, freezes: 1, JobKeys: JobKeys{HoldsJob: never, IsLock: never}}
 }
 
 // Epoch returns the epoch for new containers.
@@ -62,8 +51,8 @@ func (s *Keyspace) Share() { s.epoch++ }
 
 // Count returns the number of keys of all databases, hidden ones included.
 func (s *Keyspace) Count() (n int) {
-	for db := range s.DBs {
-		n += s.DBs[db].Size
+	for _, k := range s.DBs.All {
+		n += k.Size
 	}
 	return n
 }
@@ -71,16 +60,28 @@ func (s *Keyspace) Count() (n int) {
 // Delete removes key, which holds o. For WATCH it counts as deleted at an index.
 func (s *Keyspace) Delete(db int, key string, o *Object, index uint64) {
 	s.addTombstone(db, key, index)
-	s.Drop(&s.DBs[db], key, o)
+	s.Drop(s.DBs.At(db), key, o)
+}
+
+// CountEviction notes that a policy has deleted a key of a database.
+func (s *Keyspace) CountEviction(db int) { s.DBs.byNumber[db].evicted++ }
+
+// Evictions returns how many keys CountEviction has noted for a database. It is not replicated.
+func (s *Keyspace) Evictions(db int) uint64 {
+	if k := s.DBs.byNumber[db]; k != nil {
+		return k.evicted
+	}
+	return 0
 }
 
 // Clear deletes all keys of a database, and the jobs that are out of its lists. Nothing may be dirty.
 func (s *Keyspace) Clear(db int) {
 	s.addTombstones(db)
 	s.retain(clearBytes)
-	old, jobs := s.DBs[db], s.DBs[JobsDB+db]
-	s.Undo.OnUndo(func() { s.DBs[db], s.DBs[JobsDB+db] = old, jobs })
-	s.DBs[db], s.DBs[JobsDB+db] = DB{Rev: old.Rev}, newJobDB()
+	k, jobs := s.DBs.Open(db), s.DBs.Open(JobsDB+db)
+	old, oldJobs := *k, *jobs
+	s.Undo.OnUndo(func() { *k, *jobs = old, oldJobs })
+	*k, *jobs = DB{Rev: old.Rev}, newJobDB()
 }
 
 // ClearWork is the most steps that clearing a database takes, including its tombstones.
@@ -92,8 +93,8 @@ func (s *Keyspace) Swap(first, second int) {
 	s.retain(clearBytes)
 	s.addTombstones(first)
 	s.addTombstones(second)
-	a, b := &s.DBs[first], &s.DBs[second]
-	jobs, jobs2 := &s.DBs[JobsDB+first], &s.DBs[JobsDB+second]
+	a, b := s.DBs.Open(first), s.DBs.Open(second)
+	jobs, jobs2 := s.DBs.Open(JobsDB+first), s.DBs.Open(JobsDB+second)
 	was, was2 := a.Rev, b.Rev
 	s.Undo.OnUndo(func() {
 		*a, *b, *jobs, *jobs2 = *b, *a, *jobs2, *jobs
@@ -106,11 +107,21 @@ func (s *Keyspace) Swap(first, second int) {
 // Replace takes all keys of another keyspace in place of its own. Nothing may be dirty. For WATCH every
 // key has changed: they must have been loaded with the present index as Space.Rev.
 func (s *Keyspace) Replace(from *Keyspace) {
-	dbs, deleted := s.DBs, s.Tombstones
-	s.Undo.OnUndo(func() { s.DBs, s.Tombstones = dbs, deleted })
-	s.DBs, s.Tombstones = from.DBs, tombstones{floor: s.Index}
-	for db := range s.DBs {
-		s.DBs[db].Rev = s.Index
+	old, deleted := new(Table), s.Tombstones
+	for db, k := range s.DBs.All {
+		*old.Open(db) = *k
+	}
+	s.Undo.OnUndo(func() {
+		s.DBs.take(old)
+		for db, k := range s.DBs.All {
+			k.Rev = old.At(db).Rev
+		}
+		s.Tombstones = deleted
+	})
+	s.DBs.take(&from.DBs)
+	s.Tombstones = tombstones{floor: s.Index}
+	for db := range FirstDatabases { // the keys' own revisions would do, but the encoding of all levels has these
+		s.DBs.Open(db).Rev = s.Index
 	}
 	if from.JobKeys.ID != s.JobKeys.ID {
 		s.countVolatile()
@@ -120,11 +131,7 @@ func (s *Keyspace) Replace(from *Keyspace) {
 // Exchange takes the keys of another keyspace in place of its own. Unlike Replace it is no write: it leaves the
 // revisions alone, and cannot be undone.
 func (s *Keyspace) Exchange(from *Keyspace) {
-	for db := range s.DBs {
-		rev := s.DBs[db].Rev
-		s.DBs[db] = from.DBs[db]
-		s.DBs[db].Rev = rev
-	}
+	s.DBs.take(&from.DBs)
 	if from.JobKeys.ID != s.JobKeys.ID {
 		s.countVolatile()
 	}
@@ -133,7 +140,7 @@ func (s *Keyspace) Exchange(from *Keyspace) {
 // A View is the keyspace at one index. It does not change while the keyspace does.
 type View struct {
 	Index      uint64
-	DBs        [AllDBs]DB
+	DBs        Table
 	level      uint64
 	jobKeys    JobKeys
 	memory     int // Evictor.Memory
@@ -147,10 +154,9 @@ type View struct {
 func (s *Keyspace) Freeze() View {
 	f := View{Index: s.Index, level: s.Level, jobKeys: s.JobKeys, memory: s.Eviction.Memory, segments: s.Eviction.directory()}
 	f.tombstones = tombstones{floor: s.Tombstones.floor, All: slices.Clone(s.Tombstones.All)}
-	for db := range s.DBs {
-		k := &s.DBs[db]
-		f.DBs[db] = DB{shards: k.shards.clone(), Size: k.Size, sizes: k.sizes, usage: maps.Clone(k.usage), Rev: k.Rev}
-		f.DBs[db].disk = pagedSums{k.disk.sizes, maps.Clone(k.disk.usage)}
+	for db, k := range s.DBs.All {
+		disk := pagedSums{k.disk.sizes, maps.Clone(k.disk.usage)}
+		*f.DBs.Open(db) = DB{shards: k.shards.clone(), Size: k.Size, sizes: k.sizes, usage: maps.Clone(k.usage), disk: disk, Rev: k.Rev}
 	}
 	s.epoch++
 	s.viewed = s.epoch
@@ -177,8 +183,8 @@ func (p Part) Whole() bool { return p.Of <= 1 }
 
 // Narrow lets go of the keys outside a part. The view's counts and sums stay those of all keys.
 func (f *View) Narrow(p Part) {
-	for db := range f.DBs {
-		groups := f.DBs[db].shards
+	for _, k := range f.DBs.All {
+		groups := k.shards
 		for g := range groups {
 			if !p.Whole() && g*p.Of/MaxParts != p.Number {
 				groups[g] = nil
@@ -189,8 +195,8 @@ func (f *View) Narrow(p Part) {
 
 // Release lets go of the keys and of their cold data, even if the view itself stays reachable.
 func (f *View) Release() {
-	for db := range f.DBs {
-		f.DBs[db].shards = nil
+	for _, k := range f.DBs.All {
+		k.shards = nil
 	}
 	if f.release != nil {
 		f.release()
@@ -202,7 +208,7 @@ var ScheduleKey = []byte("schedule")
 
 // DropSchedule deletes the schedule.
 func (s *Keyspace) DropSchedule() {
-	k := &s.DBs[ScheduleDB]
+	k := s.DBs.At(ScheduleDB)
 	if o := k.Get(ScheduleKey); o != nil {
 		s.Drop(k, o.Key, o)
 	}

@@ -54,12 +54,12 @@ func (m model) empty(db int, index uint64) map[string]stored {
 }
 
 // compare checks that databases have the keys of the model, and no others.
-func (m model) compare(t *testing.T, dbs *[AllDBs]DB) {
+func (m model) compare(t *testing.T, dbs *Table) {
 	t.Helper()
 	n := 0
 	for db := range modelDBs {
-		n += dbs[db].Len()
-		for o := range dbs[db].All() {
+		n += dbs.At(db).Len()
+		for o := range dbs.At(db).All() {
 			got := stored{deadline: o.ExpireAt()}
 			if l, ok := o.Value().(*value.List); ok {
 				for i := range l.Size() {
@@ -86,7 +86,7 @@ func (m model) drawWrite(g *rand.Rand, index uint64) func(*Keyspace) {
 	old, exists := m.keys[k]
 	text := strings.Repeat(fmt.Sprint(g.IntN(10)), []int{1, 9, MinColdShort, value.MinColdString, MaxWhole / 8}[g.IntN(5)])
 	deadline := int64(g.IntN(2) * g.IntN(1000))
-	own := func(s *Keyspace) *Object { return s.Own(&s.DBs[db], key, s.DBs[db].Get(key)) }
+	own := func(s *Keyspace) *Object { return s.Own(s.DBs.Open(db), key, s.DBs.At(db).Get(key)) }
 	switch n := g.IntN(100); {
 	case n == 0:
 		m.empty(db, index)
@@ -101,20 +101,20 @@ func (m model) drawWrite(g *rand.Rand, index uint64) func(*Keyspace) {
 		return func(s *Keyspace) { s.Swap(db, other) }
 	case n < 8 || !exists && n < 50:
 		m.keys[k] = stored{text: text, deadline: deadline}
-		return func(s *Keyspace) { s.Put(&s.DBs[db], key, &Object{Str: text, Due: DueAt(deadline, "")}) }
+		return func(s *Keyspace) { s.Put(s.DBs.Open(db), key, &Object{Str: text, Due: DueAt(deadline, "")}) }
 	case n < 11 || !exists:
 		m.keys[k] = stored{elements: []string{text}}
 		return func(s *Keyspace) {
-			o, _ := s.Put(&s.DBs[db], key, New(List, NewContainer(List, s.Epoch())))
+			o, _ := s.Put(s.DBs.Open(db), key, New(List, NewContainer(List, s.Epoch())))
 			o.Value().(*value.List).PushBack(text)
 		}
 	case n < 16:
 		delete(m.keys, k)
 		m.deleted[k] = index
-		return func(s *Keyspace) { s.Delete(db, name, s.DBs[db].Get(key), index) }
+		return func(s *Keyspace) { s.Delete(db, name, s.DBs.At(db).Get(key), index) }
 	case n < 30:
 		m.keys[k] = stored{old.text, old.elements, deadline}
-		return func(s *Keyspace) { s.SetDeadline(&s.DBs[db], key, s.DBs[db].Get(key), deadline) }
+		return func(s *Keyspace) { s.SetDeadline(s.DBs.Open(db), key, s.DBs.At(db).Get(key), deadline) }
 	case old.elements == nil:
 		m.keys[k] = stored{text: text, deadline: old.deadline}
 		return func(s *Keyspace) { own(s).SetText(text) }
@@ -190,7 +190,7 @@ func deadlines(s *Keyspace, now int64) (list []string) {
 		list = append(list, fmt.Sprint(db, d.At, d.Key))
 	}
 	for db := range modelDBs {
-		k := &s.DBs[db]
+		k := s.DBs.Open(db)
 		if list = append(list, fmt.Sprint(k.Expiring(), k.Passed(now))); k.Expiring() > 0 {
 			list = append(list, k.Due.First().Key)
 		}
@@ -317,7 +317,7 @@ func strings1K(n int) *Keyspace {
 	s := Empty()
 	s.Index = 1
 	for i := range n {
-		s.Put(&s.DBs[0], fmt.Append(nil, i), &Object{Str: strings.Repeat("x", 1<<10)})
+		s.Put(s.DBs.Open(0), fmt.Append(nil, i), &Object{Str: strings.Repeat("x", 1<<10)})
 	}
 	return &s
 }
@@ -344,9 +344,9 @@ func TestEarliestSkipsJobs(t *testing.T) {
 	s.SetJobKeys(JobKeys{ID: "test", HoldsJob: func(name string) bool { return strings.HasPrefix(name, "job:") }})
 	s.Index, s.Level, s.Eviction = 1, 5, Evictor{Store: &memoryStore{}}
 	for i := range jobs {
-		s.Put(&s.DBs[0], fmt.Append(nil, "job:", i), &Object{Str: "x", Due: DueAt(int64(1+i), "")})
+		s.Put(s.DBs.Open(0), fmt.Append(nil, "job:", i), &Object{Str: "x", Due: DueAt(int64(1+i), "")})
 	}
-	s.Put(&s.DBs[0], []byte("last"), &Object{Str: "x", Due: DueAt(2*jobs, "")})
+	s.Put(s.DBs.Open(0), []byte("last"), &Object{Str: "x", Due: DueAt(2*jobs, "")})
 	for p := s.NewPass(false, nil); !s.Evict(p, 1<<20); {
 	}
 	var found []string

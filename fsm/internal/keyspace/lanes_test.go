@@ -41,7 +41,7 @@ func TestLoaderKeepsValuesOfOneAgeTogether(t *testing.T) {
 			if i%(1+i/1000) == 0 {
 				s.Index++
 			}
-			s.Put(&s.DBs[0], name(i), &Object{Str: strings.Repeat("x", c.size)})
+			s.Put(s.DBs.Open(0), name(i), &Object{Str: strings.Repeat("x", c.size)})
 		}
 		back, space := Empty(), Space{}
 		back.Index, back.Level = s.Index, level.Newest
@@ -57,7 +57,7 @@ func TestLoaderKeepsValuesOfOneAgeTogether(t *testing.T) {
 		}
 		segments, ofOldest := map[*value.Segment]bool{}, 0
 		for i := range keys {
-			if cold := back.DBs[0].Get(name(i)).cold(); cold != nil {
+			if cold := back.DBs.At(0).Get(name(i)).cold(); cold != nil {
 				segments[cold.Segment] = true
 			}
 			if i == keys/4 {

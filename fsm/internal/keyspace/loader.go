@@ -153,20 +153,20 @@ func (d *Loader) added(k *DB, o *Object) {
 // Database reads keys of one database, behind a mark that EncodeKeys wrote. Fault says what is wrong with an object, or returns "".
 // It must not keep its arguments.
 func (d *Loader) Database(mark byte, fault func(db int, key string, o *Object) string) {
-	s, db := d.into, int(mark)-1
 	if mark >= pagedMark && d.Image() {
-		d.paged(int(mark) - pagedMark)
+		d.paged(decodeNumber(d.Decoder, mark-pagedMark))
 		return
 	}
 	if mark >= blocksMark && d.Image() {
-		d.blocks(int(mark) - blocksMark)
+		d.blocks(decodeNumber(d.Decoder, mark-blocksMark))
 		return
 	}
-	if db >= len(s.DBs) || d.read[db] {
+	s, db := d.into, decodeNumber(d.Decoder, mark-keysMark)
+	if d.Err != nil || d.read[db] {
 		d.Fail("database %d", db)
 		return
 	}
-	k := &s.DBs[db]
+	k := s.DBs.Open(db)
 	d.read[db] = true
 	n := d.Uvarint()
 	if n == 0 {

@@ -126,7 +126,7 @@ func (c *chargeList) AtOnce() int            { return math.MaxInt }
 
 // answers returns all that a keyspace shows of its first database, with the charges.
 func answers(t *testing.T, s *Keyspace, seed uint64) []any {
-	g, k := rand.New(rand.NewPCG(seed, 0)), &s.DBs[0]
+	g, k := rand.New(rand.NewPCG(seed, 0)), s.DBs.Open(0)
 	var m chargeList
 	list := []any{k.Len(), s.Bytes(), s.Pinned(), s.Volatile(), deadlines(s, g.Int64N(300))}
 	cursor := value.HashOf(crowd()[g.IntN(32)]) + g.Uint64N(2)
@@ -173,7 +173,7 @@ func drawBurst(g *rand.Rand) func(*Keyspace) {
 		names = names[:32]
 	}
 	return func(s *Keyspace) {
-		g, k := rand.New(rand.NewPCG(seed, 0)), &s.DBs[0]
+		g, k := rand.New(rand.NewPCG(seed, 0)), s.DBs.Open(0)
 		if suffix := fmt.Sprint(seed % 10); kind == 0 {
 			s.SetJobKeys(JobKeys{ID: suffix, HoldsJob: func(name string) bool { return strings.HasSuffix(name, suffix) }})
 		}
@@ -254,7 +254,7 @@ func TestPagedModel(t *testing.T) {
 				t.Fatalf("index %d: answer %d is %.500s, and in the twin %.500s", index, i, a, b)
 			}
 		}
-		if ps := busy.DBs[0].shards.at(0).packs; ps != nil {
+		if ps := busy.DBs.At(0).shards.at(0).packs; ps != nil {
 			indexes, clashing = max(indexes, len(ps.indexes)), max(clashing, busy.clashing)
 		}
 	}
@@ -274,7 +274,7 @@ func results(portion int) (s *Keyspace, store *diskStore, names []string) {
 	for part := range slices.Chunk(names, portion) {
 		for _, name := range part {
 			s.Index++
-			s.Put(&s.DBs[0], []byte(name), &Object{Str: strings.Repeat("x", 100), Due: DueAt(int64(s.Index), "")})
+			s.Put(s.DBs.Open(0), []byte(name), &Object{Str: strings.Repeat("x", 100), Due: DueAt(int64(s.Index), "")})
 		}
 		s.Evict(s.NewPass(false, nil), math.MaxInt)
 	}
@@ -286,7 +286,7 @@ func TestPagedTraffic(t *testing.T) {
 	t.Parallel()
 	const recordBytes = maxPackedName + 15
 	s, store, names := results(43) // as on a node of 512 MiB
-	k, all := &s.DBs[0], float64(len(names)*recordBytes)
+	k, all := s.DBs.Open(0), float64(len(names)*recordBytes)
 	measure := func(what string, mostRead, mostWritten float64, work func()) {
 		t.Helper()
 		store.read, store.written = 0, 0
@@ -298,11 +298,11 @@ func TestPagedTraffic(t *testing.T) {
 	}
 	measure("filling", 1.1, 2.1, func() {
 		s, store, _ = results(43)
-		k = &s.DBs[0]
+		k = s.DBs.Open(0)
 	})
 	measure("a restart", 0, 0, func() {
 		s = throughImage(t, s, store.segments...)
-		k = &s.DBs[0]
+		k = s.DBs.Open(0)
 	})
 	measure("a snapshot's sums", 0, 0, func() { store.keepOnly(new(s.Freeze())) })
 	measure("a page of SCAN", 0.04, 0, func() { k.Page(new(chargeList), 0, 10) })
@@ -338,14 +338,14 @@ func TestLookupsReadOnePage(t *testing.T) {
 	t.Parallel()
 	s, store, names := results(43)
 	for _, name := range names {
-		if store.pageReads = 0; s.DBs[0].Get([]byte(name)) == nil || store.pageReads > 1 {
+		if store.pageReads = 0; s.DBs.At(0).Get([]byte(name)) == nil || store.pageReads > 1 {
 			t.Fatalf("a hit fails, or reads %d pages", store.pageReads)
 		}
 	}
 	store.pageReads = 0
 	missing := crowd()[6032:]
 	for _, name := range missing {
-		if s.DBs[0].Get([]byte(name)) != nil {
+		if s.DBs.At(0).Get([]byte(name)) != nil {
 			t.Fatalf("%q is found", name)
 		}
 	}
@@ -363,10 +363,10 @@ func TestPagedKeysKeepToTheirEstimate(t *testing.T) {
 		return int(m.HeapAlloc)
 	}
 	s, store, names := results(minRun)
-	ps := s.DBs[0].shards.at(0).packs
+	ps := s.DBs.At(0).shards.at(0).packs
 	with := live()
 	for _, r := range ps.runs {
-		s.DBs[0].dropRunHead(r)
+		s.DBs.At(0).dropRunHead(r)
 	}
 	ps.indexes = nil
 	if heap := with - live(); heap > pagedKeyHeap*len(names) || heap < 4*len(names) || s.Pinned() != pagedKeyHeap*len(names) {
@@ -380,7 +380,7 @@ func TestPageThatDiffersFromItsIndex(t *testing.T) {
 	t.Parallel()
 	s, store, names := results(1000)
 	want, _ := new(s.Freeze()).Fingerprint(io.Discard)
-	stub := s.DBs[0].shards.at(0).packs.indexes[0].runs[0].pages[0].in(store)
+	stub := s.DBs.At(0).shards.at(0).packs.indexes[0].runs[0].pages[0].in(store)
 	store.records[stub.Segment.ID][stub.Offset][10] ^= 1
 	if got, _ := new(s.Freeze()).Fingerprint(io.Discard); got == want {
 		t.Error("the audit finds nothing")
@@ -390,7 +390,7 @@ func TestPageThatDiffersFromItsIndex(t *testing.T) {
 			t.Errorf("the lookup ends with %v", fault.Err)
 		}
 	}()
-	s.DBs[0].Get([]byte(names[0]))
+	s.DBs.At(0).Get([]byte(names[0]))
 }
 
 // Keys alone can exceed the memory, with no value that is worth evicting.
@@ -399,7 +399,7 @@ func TestLoaderPagesKeys(t *testing.T) {
 	const keys, memory = 200_000, 8 << 20
 	s, back := Empty(), Empty()
 	for i := range keys {
-		s.Put(&s.DBs[0], fmt.Appendf(nil, "%050d", i), &Object{Str: "1"})
+		s.Put(s.DBs.Open(0), fmt.Appendf(nil, "%050d", i), &Object{Str: "1"})
 	}
 	back.Level, back.Eviction = level.Newest, Evictor{Store: &diskStore{}, Memory: memory}
 	l := back.NewLoader(value.NewDecoder(bytes.NewReader(encode(t, new(s.Freeze()))), errors.New("damaged")), Space{Limit: memory / 2})

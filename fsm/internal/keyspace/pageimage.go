@@ -15,7 +15,7 @@ import (
 //	index    n(v) { run } bytes(v) { entry(4) }
 //	run      n(v) { 0 | 1 stub } n(v) { segment(4) } size(v) written(v) without(4) expiring(v) [page(v) deadline(v) name(s)]
 //
-// The mark is the database's number plus pagedMark. Dead entries and runs are left out.
+// The mark is pagedMark with the database's number. Dead entries and runs are left out.
 const pagedMark = 140
 
 // inImage returns the sums that paged keys have. Their ready is their pageable.
@@ -31,7 +31,7 @@ func (k *DB) pagedKeys() (n int) {
 }
 
 func (k *DB) encodePaged(e *value.Encoder, db int) {
-	e.Byte(byte(pagedMark + db))
+	encodeNumber(e, pagedMark, db)
 	for _, sum := range k.disk.sizes.inImage() {
 		e.Uvarint(uint64(*sum))
 	}
@@ -97,11 +97,11 @@ func (r *run) encode(e *value.Encoder, segments value.Directory) {
 // paged reads what encodePaged wrote behind the mark.
 func (d *Loader) paged(db int) {
 	s := d.into
-	if !s.Eviction.pages(d.level()) || db >= len(s.DBs) || s.DBs[db].Size > 0 {
+	if !s.Eviction.pages(d.level()) || d.Err != nil || s.DBs.At(db).Size > 0 {
 		d.Fail("database %d on pages", db)
 		return
 	}
-	k := &s.DBs[db]
+	k := s.DBs.Open(db)
 	k.disk = d.pagedSums()
 	z := k.disk.sizes
 	z.paged = z.pageable

@@ -85,7 +85,7 @@ func TestBytesPerKey(t *testing.T) {
 func TestShardCrowd(t *testing.T) {
 	keys := random.SameHash(5000)
 	st := Empty()
-	db := &st.DBs[0]
+	db := st.DBs.Open(0)
 	for _, key := range keys {
 		st.Put(db, []byte(key), &Object{Str: key})
 	}
@@ -106,7 +106,7 @@ func TestShardCrowd(t *testing.T) {
 		case i%3 == 0 && (o == nil || o.Str != "new"), i%3 == 1 && o != nil, i%3 == 2 && (o == nil || o.Str != key):
 			t.Fatalf("key %d holds %v", i, o)
 		}
-		if o := frozen.DBs[0].Get([]byte(key)); o == nil || o.Str != key {
+		if o := frozen.DBs.At(0).Get([]byte(key)); o == nil || o.Str != key {
 			t.Fatalf("a frozen view has lost key %d", i)
 		}
 	}

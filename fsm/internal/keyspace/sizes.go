@@ -85,9 +85,9 @@ func (z *sizes) pinnedAt(l uint64) int {
 }
 
 func (s *Keyspace) sizes() (z sizes) {
-	for db := range s.DBs {
-		if s.DBs[db].Size > 0 {
-			z.add(&s.DBs[db].sizes)
+	for _, k := range s.DBs.open {
+		if k.Size > 0 {
+			z.add(&k.sizes)
 		}
 	}
 	return z
@@ -260,8 +260,8 @@ func (z *sizes) weighContainer(o *Object, c value.Container) {
 // Pinned returns the heap that cannot be evicted.
 func (s *Keyspace) Pinned() (n int) {
 	hashes := 0
-	for db := range s.DBs {
-		n, hashes = n+s.DBs[db].pinnedAt(s.Level), hashes+s.DBs[db].Hashes.Len()
+	for _, k := range s.DBs.open {
+		n, hashes = n+k.pinnedAt(s.Level), hashes+k.Hashes.Len()
 	}
 	if level.PinnedGrowth.On(s.Level) {
 		n += expiringHeap * hashes
@@ -271,11 +271,14 @@ func (s *Keyspace) Pinned() (n int) {
 
 // Volatile returns the part of Bytes that is in keys with a deadline, except for those that hold a job.
 func (s *Keyspace) Volatile() (n int) {
-	for db := range s.DBs[:Databases] {
-		n += s.DBs[db].volatile
+	for _, k := range s.DBs.Visible {
+		n += k.volatile
 	}
 	return n
 }
+
+// Volatile is Keyspace.Volatile for one database.
+func (k *DB) Volatile() int { return k.volatile }
 
 // Frees returns by how much the keyspace's Bytes and Pinned fall at least if the key of o is deleted, from level 5 on.
 func (s *Keyspace) Frees(o *Object) (bytes, pinned int) {
@@ -324,17 +327,10 @@ func (o *Object) Length() int {
 }
 
 // Bytes estimates the size of all keys and values.
-func (s *Keyspace) Bytes() int { return bytesOf(&s.DBs) }
+func (s *Keyspace) Bytes() int { return s.DBs.bytes() }
 
 // Bytes estimates the size of all keys and values.
-func (f *View) Bytes() int { return bytesOf(&f.DBs) }
-
-func bytesOf(dbs *[AllDBs]DB) (n int) {
-	for db := range dbs {
-		n += dbs[db].Bytes
-	}
-	return n
-}
+func (f *View) Bytes() int { return f.DBs.bytes() }
 
 // Footprint returns how much heap cannot be evicted, how much is in use in all, and how much eviction has saved.
 func (s *Keyspace) Footprint() (pinned, resident, cold int) {

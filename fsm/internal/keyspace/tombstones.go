@@ -92,11 +92,11 @@ func (s *Keyspace) DeletedSince(db int, key string, index uint64) bool {
 
 // addTombstones records that all keys of a database are deleted.
 func (s *Keyspace) addTombstones(db int) {
-	if s.DBs[db].Size > maxClearTombstones {
+	if s.DBs.At(db).Size > maxClearTombstones {
 		s.replaceTombstones(tombstones{floor: s.Index})
 		return
 	}
-	for o := range s.DBs[db].All() {
+	for o := range s.DBs.At(db).All() {
 		s.addTombstone(db, o.Key, s.Index)
 	}
 }
@@ -127,7 +127,7 @@ func (s *Keyspace) DecodeTombstones(d *value.Decoder) {
 	}
 	for ; n > 0 && d.Err == nil; n-- {
 		db, key, index := int(d.Byte()), d.String(), d.Uvarint()
-		if db >= Databases || index == 0 || index > s.Index {
+		if index == 0 || index > s.Index {
 			d.Fail("key that went at another time")
 			return
 		}

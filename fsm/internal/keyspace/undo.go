@@ -12,6 +12,7 @@ type UndoLog struct {
 	changes []undone
 	filled  []Object // previous contents, for undoneContents
 	pasts   pasts
+	sums    []savedSums // of the savepoints
 	// replaced says that the log has all tombstones as they were at some point since the last
 	// savepoint. Later changes of them need no record, which saves a purge most of its memory.
 	replaced bool
@@ -107,6 +108,7 @@ func (u *UndoLog) Forget() {
 	const keep = 1 << 13
 	u.on = false
 	u.pasts.release()
+	u.sums = u.sums[:0]
 	clear(u.changes)
 	if u.changes = u.changes[:0]; cap(u.changes) > keep {
 		u.changes = nil
@@ -119,25 +121,27 @@ func (u *UndoLog) Forget() {
 
 // savedSums are those of a database.
 type savedSums struct {
-	size int
+	of      *openDB
+	size    int
+	evicted uint64
 	sizes
 }
 
 // A Savepoint is what Rollback returns to.
 type Savepoint struct {
 	changes int
-	dbs     [AllDBs]savedSums
+	dbs     []savedSums // in the memory of the undo log
 }
 
 // Save makes a savepoint. No object may be dirty.
 func (s *Keyspace) Save() Savepoint {
 	s.epoch++
 	s.Undo.on, s.Undo.replaced, s.Undo.since = true, false, s.epoch
-	p := Savepoint{changes: len(s.Undo.changes)}
-	for db := range s.DBs {
-		p.dbs[db] = savedSums{s.DBs[db].Size, s.DBs[db].sizes}
+	first := len(s.Undo.sums)
+	for _, k := range s.DBs.open {
+		s.Undo.sums = append(s.Undo.sums, savedSums{k, k.Size, k.evicted, k.sizes})
 	}
-	return p
+	return Savepoint{changes: len(s.Undo.changes), dbs: s.Undo.sums[first:]}
 }
 
 // Rollback reverts all that the undo log has recorded since p.
@@ -153,8 +157,12 @@ func (s *Keyspace) Rollback(p *Savepoint) {
 		s.Undo.changes[i] = undone{}
 	}
 	s.Undo.changes, s.Undo.on, s.Undo.replaced = s.Undo.changes[:p.changes], true, false
-	for db := range s.DBs {
-		s.DBs[db].Size, s.DBs[db].sizes = p.dbs[db].size, p.dbs[db].sizes
+	for _, k := range s.DBs.open { // for those that were opened since
+		k.Size, k.evicted, k.sizes = 0, 0, sizes{}
+	}
+	for i := range p.dbs {
+		saved := &p.dbs[i]
+		saved.of.Size, saved.of.evicted, saved.of.sizes = saved.size, saved.evicted, saved.sizes
 	}
 	s.epoch++ // objects made since p may share parts with those that remain
 	s.Undo.since = s.epoch

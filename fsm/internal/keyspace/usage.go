@@ -37,8 +37,7 @@ func segmentOf(segments value.Directory, id uint64) *value.Segment {
 
 // SumStubs reports what EachStub does, but the packed keys only as sums. A segment may come more than once.
 func (f *View) SumStubs(add func(segment *value.Segment, records, bytes int)) {
-	for db := range f.DBs {
-		k := &f.DBs[db]
+	for _, k := range f.DBs.All {
 		k.eachUnpackedStub(func(s value.Stub) { add(s.Segment, 1, int(s.Size)) })
 		for _, used := range [...]usage{k.usage, k.disk.usage} {
 			for id, sum := range used {
@@ -50,9 +49,9 @@ func (f *View) SumStubs(add func(segment *value.Segment, records, bytes int)) {
 
 // EachStub calls do with all stubs of the view, in no particular order.
 func (f *View) EachStub(do func(value.Stub)) {
-	for db := range f.DBs {
-		f.DBs[db].eachUnpackedStub(do)
-		for _, records := range [...]iter.Seq[*record]{f.DBs[db].records, f.DBs[db].pagedRecords} {
+	for _, k := range f.DBs.All {
+		k.eachUnpackedStub(do)
+		for _, records := range [...]iter.Seq[*record]{k.records, k.pagedRecords} {
 			for r := range records {
 				if r.cold {
 					do(r.stub(f.segments))

@@ -32,8 +32,8 @@ func (s *Keyspace) usedSince(bytes int) uint64 {
 	var sample []use
 	sum := 0
 	for i, visits := 0, 0; i < shards && visits < sampleVisits && len(sample) < sampleSize; i++ {
-		for db := range s.DBs {
-			if k := &s.DBs[db]; k.used > 0 {
+		for _, k := range s.DBs.All {
+			if k.used > 0 {
 				k.shards.at((int(s.Index%shards) + i) % shards).all(func(o *Object) {
 					visits++
 					if n := o.sizes().used; n > 0 {

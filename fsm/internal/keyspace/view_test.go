@@ -9,7 +9,7 @@ import (
 // A deferred call or a replica's connection may keep a view reachable long after its release.
 func TestReleasedViewKeepsNoKeys(t *testing.T) {
 	s := Empty()
-	o, _ := s.Put(&s.DBs[0], []byte("key"), &Object{Kind: String, Str: "value"})
+	o, _ := s.Put(s.DBs.Open(0), []byte("key"), &Object{Kind: String, Str: "value"})
 	s.Measure(nil)
 	key, view := weak.Make(o), s.Freeze()
 	s = Empty()

@@ -25,14 +25,14 @@ func (s *Keyspace) SetJobKeys(j JobKeys) {
 		return
 	}
 	before := s.JobKeys
-	var paged [AllDBs]int
-	for db := range s.DBs {
-		paged[db] = s.DBs[db].disk.sizes.volatile
+	paged := map[*DB]int{}
+	for _, k := range s.DBs.All {
+		paged[k] = k.disk.sizes.volatile
 	}
 	s.Undo.OnUndo(func() {
 		s.JobKeys = before
-		for db := range s.DBs {
-			s.DBs[db].disk.sizes.volatile = paged[db]
+		for _, k := range s.DBs.All {
+			k.disk.sizes.volatile = paged[k]
 		}
 	})
 	s.JobKeys = j
@@ -50,8 +50,7 @@ func (s *Keyspace) exceptJob(z *sizes, name string) *sizes {
 
 // countVolatile computes the volatile bytes anew.
 func (s *Keyspace) countVolatile() {
-	for db := range s.DBs {
-		k := &s.DBs[db]
+	for _, k := range s.DBs.All {
 		k.volatile, k.disk.sizes.volatile = 0, 0
 		if k.Expiring() == 0 {
 			continue
@@ -72,13 +71,23 @@ func (s *Keyspace) countVolatile() {
 // Earliest yields the deadlines of volatile keys in the databases that SELECT reaches, in the order of time, key and
 // database. The keyspace must not change meanwhile.
 func (s *Keyspace) Earliest() iter.Seq2[int, *value.Deadline] {
-	sets := make([]*value.Deadlines, Databases)
-	for db := range sets {
-		sets[db] = &s.DBs[db].Due
+	var dbs []int
+	for db := range s.DBs.Visible {
+		dbs = append(dbs, db)
 	}
+	return s.EarliestOf(dbs...)
+}
+
+// EarliestOf is Earliest for some databases, in ascending order.
+func (s *Keyspace) EarliestOf(dbs ...int) iter.Seq2[int, *value.Deadline] {
+	sets := make([]*value.Deadlines, len(dbs))
+	for i, db := range dbs {
+		sets[i] = &s.DBs.At(db).Due
+	}
+	behind := func(set int, d *value.Deadline) *value.Deadline { return s.nextVolatile(dbs[set], d) }
 	return func(yield func(int, *value.Deadline) bool) {
-		for db, d := range value.Earliest(sets, s.nextVolatile) {
-			if !s.JobKeys.HoldsJob(d.Key) && !yield(db, d) {
+		for set, d := range value.Earliest(sets, behind) {
+			if !s.JobKeys.HoldsJob(d.Key) && !yield(dbs[set], d) {
 				return
 			}
 		}
@@ -89,7 +98,7 @@ func (s *Keyspace) Earliest() iter.Seq2[int, *value.Deadline] {
 func (s *Keyspace) nextVolatile(db int, d *value.Deadline) *value.Deadline {
 	key := []byte(d.Key)
 	hash := xxhash.Sum64(key)
-	ps := s.DBs[db].shards.at(int(hash >> (64 - shardBits))).packs
+	ps := s.DBs.At(db).shards.at(int(hash >> (64 - shardBits))).packs
 	if index, at := ps.findPaged(hash, key); index >= 0 {
 		return s.nextPagedVolatile(&ps.indexes[index], at)
 	}

@@ -174,10 +174,10 @@ func TestTurnsAway(t *testing.T) {
 func TestActivityOfLists(t *testing.T) {
 	s := keyspace.Empty()
 	key := []byte("q")
-	s.Put(&s.DBs[0], key, keyspace.New(keyspace.List, keyspace.NewContainer(keyspace.List, s.Epoch())))
+	s.Put(s.DBs.Open(0), key, keyspace.New(keyspace.List, keyspace.NewContainer(keyspace.List, s.Epoch())))
 	var a limits.Activity
 	run := func(line string, reply resp.Value, change func(*value.List)) {
-		change(s.Own(&s.DBs[0], key, s.DBs[0].Get(key)).Value().(*value.List))
+		change(s.Own(s.DBs.Open(0), key, s.DBs.At(0).Get(key)).Value().(*value.List))
 		row, args := command(line)
 		a.Add(s.Changes(), row, args, &reply)
 		s.Measure(nil)

@@ -17,7 +17,7 @@ const MaxRegistry = 10_000
 // MaxName is the length up to which a member of a sorted set may be a name instead of a job.
 const MaxName = 100
 
-// An Activity is what a request has done to queues. It is only recorded during a shortage, and while queues have limits.
+// An Activity is what a request has done to queues. It is only recorded during a shortage, and while queues or databases have limits.
 type Activity struct {
 	Strict bool  // the level judges all that pins memory
 	groups bool  // only a stream with a group holds jobs

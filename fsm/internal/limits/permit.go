@@ -18,12 +18,26 @@ type Permit struct {
 
 // Screen returns a Rejection if a command that is not part of a transaction is sure to get one, else nil.
 func (s *Shortage) Screen(g Gauges, c *spec.Row, args [][]byte, p Permit) (why any) {
-	jobs := Enqueued(c, args)
-	if p.Worker || p.Reserve && jobs == 0 || !Produces(c, args) {
+	if !p.turnsAway(c, args) {
 		return nil
 	}
-	return Rejection{Reply: s.Refusal(g), Jobs: jobs}
+	return Rejection{Reply: s.Refusal(g), Jobs: Enqueued(c, args)}
 }
+
+// turnsAway reports whether a shortage refuses a command without running it.
+func (p Permit) turnsAway(c *spec.Row, args [][]byte) bool {
+	permitted := p.Worker || p.Reserve && Enqueued(c, args) == 0
+	return !permitted && Produces(c, args)
+}
+
+// mayGrow reports whether a request may use the reserve for other data than new jobs.
+func (p Permit) mayGrow(a *Activity) bool {
+	settles := !a.Stores && !a.Pins
+	return p.Worker || p.Reserve || a.Moves() || settles
+}
+
+// leasesTooMuch reports whether a request has handed out jobs with the part of a reserve that is for claiming and finishing those that are out.
+func (a *Activity) leasesTooMuch(used, reserve int64) bool { return a.Leases && used > reserve/8*5 }
 
 // Judge returns a Rejection if the request that has just run must be rolled back, else nil. One that takes or settles a job is
 // a worker's, whatever its permit says.
@@ -31,8 +45,6 @@ func (s *Shortage) Judge(g Gauges, a *Activity, p Permit) (why any) {
 	if a.Added() > 0 && !p.Worker {
 		return Rejection{Reply: s.Refusal(g), Jobs: a.Added()}
 	}
-	settles := !a.Stores && !a.Pins
-	permitted := p.Worker || p.Reserve || a.Moves() || settles
 	for i, base := range s.Base {
 		r := Resource(i)
 		judged := a.Stores || a.Writes && r == PinnedMemory
@@ -40,28 +52,28 @@ func (s *Shortage) Judge(g Gauges, a *Activity, p Permit) (why any) {
 			continue
 		}
 		used, reserve := g.Used(r)-base, r.Reserve(g, base)
-		if a.Leases && r == PinnedMemory && used > reserve/8*5 { // the rest is for claiming and finishing those that are out
+		if r == PinnedMemory && a.leasesTooMuch(used, reserve) {
 			return Rejection{Reply: r.refusal(g), Jobs: -a.Taken}
 		}
-		if !permitted || used > reserve {
+		if !p.mayGrow(a) || used > reserve {
 			return Rejection{Reply: r.refusal(g), Jobs: a.Added(), Bytes: a.Growth(g, r)}
 		}
 	}
-	s.countQueued(g, a)
+	r := s.first()
+	s.Queued = a.queued(s.Queued, a.Growth(g, r), g.Used(r)-s.Base[r])
 	return nil
 }
 
-// countQueued updates Queued. Only jobs that leave a list lower it, since a library may then keep the same job in a
-// sorted set while it runs.
-func (s *Shortage) countQueued(g Gauges, a *Activity) {
-	r := s.first()
-	switch growth := a.Growth(g, r); {
+// queued returns how many of the used bytes of a reserve are jobs after the request. Only jobs that leave a list lower
+// that, since a library may then keep the same job in a sorted set while it runs.
+func (a *Activity) queued(before, growth, used int64) int64 {
+	switch {
 	case a.Added() > 0:
-		s.Queued += max(growth, 0)
+		before += max(growth, 0)
 	case a.Popped:
-		s.Queued += min(growth, 0)
+		before += min(growth, 0)
 	}
-	s.Queued = max(min(s.Queued, g.Used(r)-s.Base[r]), 0)
+	return max(min(before, used), 0)
 }
 
 // first returns the resource in which Queued is measured.
@@ -112,7 +124,7 @@ func (p Permit) Explain(why any, reply resp.Value) resp.Value {
 func IsExplained(v resp.Value) bool { return spec.ErrorID("held").Matches(v) }
 
 func isRefusal(v resp.Value) bool {
-	for _, id := range [...]spec.ErrorID{"disk-full", "disk-behind", "pinned-memory", "queue-full"} {
+	for _, id := range [...]spec.ErrorID{"disk-full", "disk-behind", "pinned-memory", "queue-full", "database-full"} {
 		if id.Matches(v) {
 			return true
 		}

@@ -1,7 +1,6 @@
 package limits
 
 import (
-	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -70,7 +69,7 @@ func (t *Transit) Encode(e *value.Encoder) {
 func (t *Transit) Decode(d *value.Decoder, at uint64) {
 	again := t.Bytes != 0
 	*t = Transit{int64(d.Fixed64()), int64(d.Fixed64()), int(d.Byte())}
-	if again || t.Bytes <= 0 || t.Bytes > MaxAllowance || t.DB >= keyspace.Databases || !level.WaitingPushes.On(at) {
+	if again || t.Bytes <= 0 || t.Bytes > MaxAllowance || !level.WaitingPushes.On(at) {
 		d.Fail("invalid record of jobs in transit")
 	}
 }

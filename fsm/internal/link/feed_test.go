@@ -180,8 +180,8 @@ func wire(commands string) (b []byte) {
 // holdings describes all that a standby has to keep, a line for each key.
 func holdingsOf(t *testing.T, s *fsm.State) []string {
 	var lines []string
-	for db := range fsmtest.StoreOf(s).Keys.DBs {
-		for o := range fsmtest.StoreOf(s).Keys.DBs[db].All() {
+	for db := range fsmtest.StoreOf(s).Keys.DBs.All {
+		for o := range fsmtest.StoreOf(s).Keys.DBs.At(db).All() {
 			var b bytes.Buffer
 			e := value.NewEncoder(&b)
 			keyspace.EncodeValue(e, o, o.Form())

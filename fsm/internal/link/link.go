@@ -6,7 +6,6 @@ import (
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/commands/keys"
-	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/level"
@@ -145,7 +144,10 @@ func linkClear(tx *exec.Tx, _ [][]byte) resp.Value {
 // milliseconds ago that began.
 func linkAt(tx *exec.Tx, args [][]byte) resp.Value {
 	offset, ok := num.Parse(args[1])
-	db, fail := syntax.DB(args[2], errs.Syntax, errs.Syntax)
+	db, fail := primaryDB(tx, args[2], errs.Syntax, errs.Syntax)
+	if spec.ErrorID("link-databases").Matches(fail) {
+		return fail
+	}
 	at := replication.Position{ID: string(args[0]), Offset: offset}
 	if !ok || fail.IsError() || !at.Valid() || offset > replication.MaxOffset {
 		return errs.Syntax

@@ -12,6 +12,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/jobs"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/internal/replication"
@@ -153,6 +154,14 @@ func cannotApply(args [][]byte, why resp.Value) error {
 	return fmt.Errorf("trivet cannot apply the primary's %s: %.300s", nameOfCommand(args), strings.TrimPrefix(why.Str, "ERR "))
 }
 
+// primaryDB is syntax.DB for a database that the primary uses. It says what to do if this cluster lacks that.
+func primaryDB(tx *exec.Tx, arg []byte, notInteger, tooLarge resp.Value) (int, resp.Value) {
+	if db, ok := num.Parse(arg); ok && db >= int64(tx.Settings().Databases()) && db < keyspace.Databases && tx.Has(level.MoreDatabases) {
+		return 0, spec.ErrorID("link-databases").Reply(db, tx.Settings().Databases(), db+1)
+	}
+	return syntax.DB(tx, arg, notInteger, tooLarge)
+}
+
 func (p *playback) command(args [][]byte) resp.Value {
 	tx := p.tx
 	tx.DB = p.link.DB
@@ -162,7 +171,7 @@ func (p *playback) command(args [][]byte) resp.Value {
 	case resp.Is(name, "EXEC"):
 		p.inMulti = false
 	case resp.Is(name, "SELECT") && len(args) == 2:
-		db, fail := syntax.DB(args[1], errs.NotInteger, errs.DBIndex)
+		db, fail := primaryDB(tx, args[1], errs.NotInteger, errs.DBIndex)
 		if fail.IsError() {
 			return fail
 		}

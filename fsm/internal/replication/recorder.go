@@ -21,9 +21,9 @@ type Recorder struct {
 
 // recorded is the part of a recorder that a rollback restores.
 type recorded struct {
-	commands int32 // without SELECT
-	stale    int32 // bytes at the start of the tape that belong to a feed which was replaced
-	db       uint8 // selected, plus one; 0 for none
+	commands int32  // without SELECT
+	stale    int32  // bytes at the start of the tape that belong to a feed which was replaced
+	db       uint16 // selected, plus one; 0 for none
 	ending   ending
 }
 
@@ -114,8 +114,8 @@ func (r *Recorder) Fits(bytes int) bool {
 
 // Use selects a database. Each entry begins with that, so a replica can start at any.
 func (r *Recorder) Use(db int) {
-	if r.db != uint8(db+1) {
-		r.db = uint8(db + 1)
+	if r.db != uint16(db+1) {
+		r.db = uint16(db + 1)
 		r.add([]any{"SELECT", int64(db)})
 	}
 }

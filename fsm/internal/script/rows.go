@@ -46,11 +46,11 @@ func scriptSelect(tx *exec.Tx, args [][]byte) resp.Value {
 	if tx.Has(level.Redis8ScriptCalls) {
 		tooLarge = errs.Int32
 	}
-	db, fail := syntax.DB(args[1], errs.NotInteger, tooLarge)
+	db, fail := syntax.DB(tx, args[1], errs.NotInteger, tooLarge)
 	if fail.IsError() {
 		return fail
 	}
-	tx.DB = db
+	tx.Select(db)
 	return resp.OK
 }
 

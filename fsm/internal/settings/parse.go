@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/num"
@@ -25,32 +26,52 @@ const (
 // A setting has the parser of its values, which returns the canonical form. The error is
 // for the client.
 type setting struct {
-	name  string
-	parse func(text string) (string, error)
+	name   string
+	reader reader
+	parse  func(text string) (string, error)
 }
 
+// A reader is who acts on a setting.
+type reader uint8
+
+const (
+	eachNode reader = iota
+	theState
+)
+
 var knownSettings = []setting{
-	{"acllog-max-len", wholeNumber(0, MaxDenied)},
-	{"client-output-buffer-limit", parseBufferLimits},
-	{"latency-monitor-threshold", wholeNumber(0, math.MaxInt64)},
-	{"maxclients", wholeNumber(1, math.MaxUint32)},
-	{"maxmemory", byteNumber},
-	{"maxmemory-clients", parseClientMemory},
-	{Policy, parsePolicy},
-	{"notify-keyspace-events", notify.Canonical},
-	{"protected-mode", yesOrNo},
-	{QueueLimits, parseQueueLimits},
-	{SentinelName, parseSentinelName},
-	{SentinelSaved, textUpTo(16 << 10)},
-	{"slowlog-log-slower-than", wholeNumber(-1, math.MaxInt64)},
-	{"slowlog-max-len", wholeNumber(0, MaxSlow)},
-	{IdmpDuration, wholeNumber(1, MaxIdmpDuration)},
-	{IdmpSize, wholeNumber(1, MaxIdmpSize)},
-	{"timeout", wholeNumber(0, math.MaxInt32)},
-	{"undelivered-pops", parseDropped},
-	{"work-limit", parseWorkLimit},
-	{"work-memory", byteNumber},
-	{WorkerUsers, parseWorkerUsers},
+	{"acllog-max-len", eachNode, wholeNumber(0, MaxDenied)},
+	{"client-output-buffer-limit", eachNode, parseBufferLimits},
+	{Databases, theState, wholeNumber(keyspace.FirstDatabases, keyspace.Databases)},
+	{DatabaseMemory, theState, byDatabase(parseQuota)},
+	{DatabasePolicy, theState, byDatabase(parseDatabasePolicy)},
+	{"latency-monitor-threshold", eachNode, wholeNumber(0, math.MaxInt64)},
+	{"maxclients", eachNode, wholeNumber(1, math.MaxUint32)},
+	{maxMemory, theState, byteNumber},
+	{"maxmemory-clients", eachNode, parseClientMemory},
+	{Policy, theState, parsePolicy},
+	{"notify-keyspace-events", theState, notify.Canonical},
+	{"protected-mode", eachNode, yesOrNo},
+	{QueueLimits, theState, parseQueueLimits},
+	{SentinelName, eachNode, parseSentinelName},
+	{SentinelSaved, eachNode, textUpTo(16 << 10)},
+	{"slowlog-log-slower-than", eachNode, wholeNumber(-1, math.MaxInt64)},
+	{"slowlog-max-len", eachNode, wholeNumber(0, MaxSlow)},
+	{IdmpDuration, theState, wholeNumber(1, MaxIdmpDuration)},
+	{IdmpSize, theState, wholeNumber(1, MaxIdmpSize)},
+	{"timeout", eachNode, wholeNumber(0, math.MaxInt32)},
+	{"undelivered-pops", theState, parseDropped},
+	{"work-limit", theState, parseWorkLimit},
+	{"work-memory", theState, byteNumber},
+	{WorkerUsers, eachNode, parseWorkerUsers},
+}
+
+// Names returns those of all settings that CONFIG SET changes.
+func Names() (names []string) {
+	for _, s := range knownSettings {
+		names = append(names, s.name)
+	}
+	return names
 }
 
 // Parse returns the canonical form of a value. The error is ErrUnknown or
@@ -82,6 +103,12 @@ func LevelOf(name, value string) uint64 {
 	}
 	if name == QueueLimits && value != Unset {
 		return level.QueueLimits.Level()
+	}
+	if name == Databases && furtherDatabases(value) > 0 {
+		return level.MoreDatabases.Level()
+	}
+	if (name == DatabaseMemory || name == DatabasePolicy) && value != Unset {
+		return level.DatabaseQuotas.Level()
 	}
 	if name == WorkerUsers {
 		return level.Permits.Level()
@@ -169,10 +196,10 @@ var policies = []string{
 
 func parsePolicy(text string) (string, error) {
 	switch policy := strings.ToLower(text); {
-	case policy == "noeviction", policy == VolatileTTL:
+	case policy == NoEviction, policy == VolatileTTL:
 		return policy, nil
 	case slices.Contains(policies, policy):
-		return "", errors.New("trivet supports only noeviction and volatile-ttl")
+		return "", errors.New("trivet supports only noeviction and volatile-ttl here; give a cache its own database, with db-maxmemory and the db-maxmemory-policy allkeys-lrm, volatile-lrm or volatile-ttl")
 	}
 	return "", errors.New("argument(s) must be one of the following: " + strings.Join(policies, ", "))
 }

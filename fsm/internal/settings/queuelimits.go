@@ -12,13 +12,13 @@ import (
 	"github.com/trivetdb/trivet/fsm/layout"
 )
 
-// The settings with the limits of queues, from level 5 on: that of CONFIG SET, and the leader's flag. The first has
-// precedence, rule by rule. A value has words such as mail=1000 or bull:*=0/64mb. If the first word is a plus sign,
+// QueueLimits is the setting with the limits of queues, from level 5 on. CONFIG SET overrides the configuration
+// rule by rule. A value has words such as mail=1000 or bull:*=0/64mb. If the first word is a plus sign,
 // the others change the present value, and mail= removes a rule.
-const QueueLimits, QueueLimitsFlag = "queue-limits", "queue-limits-flag"
+const QueueLimits = "queue-limits"
 
 const (
-	// MaxQueueLimits is how many rules each of those settings may have.
+	// MaxQueueLimits is how many rules each layer of that setting may have.
 	MaxQueueLimits = 256
 	// MaxQueueName is the bytes of the longest pattern, and of the longest key that has a limit.
 	MaxQueueName = 512
@@ -116,7 +116,7 @@ func amendQueueLimits(present, value string) string {
 	return cmp.Or(FormatQueueLimits(ReadQueueLimits(present+value[len(amends):])), Unset)
 }
 
-// QueueLimits returns the rules of both settings, in the order of their precedence. They must not be changed.
+// QueueLimits returns the rules of both layers, in the order of their precedence. They must not be changed.
 func (s *Settings) QueueLimits() []QueueLimit { return s.queues }
 
 // HasTooManyQueueLimits reports whether changes have added up to more than MaxQueueLimits.

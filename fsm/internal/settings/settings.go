@@ -13,9 +13,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/value"
 )
 
-// MemoryFlag is the setting with the leader's --max-memory, so that all nodes use the same
-// limit. A maxmemory of CONFIG SET has precedence.
-const MemoryFlag = "maxmemory-flag"
+const maxMemory = "maxmemory"
 
 // DiskFull is the setting that says that the cluster is out of disk space. The leader sets and
 // removes it, from level 4 on.
@@ -46,18 +44,20 @@ var ErrUnknown = errors.New("unknown setting")
 // Settings are the values of CONFIG SET, the same on all nodes. They are immutable: a
 // change makes new ones.
 type Settings struct {
-	values map[string]string
-	memory uint64 // maxmemory in bytes, 0 for no limit
-	notify notify.Events
-	drops  dropped
-	work   Work
+	values    map[string]string
+	effective map[string]string // with those of the configuration where CONFIG SET has none
+	memory    uint64            // maxmemory in bytes, 0 for no limit
+	notify    notify.Events
+	drops     dropped
+	work      Work
 
-	diskFull bool             // see DiskFull
-	evicts   bool             // Policy is VolatileTTL
-	workers  map[string]int64 // see WorkerHosts
-	queues   []QueueLimit
-	layouts  layouts
-	paused   paused
+	diskFull  bool             // see DiskFull
+	evicts    bool             // Policy is VolatileTTL
+	workers   map[string]int64 // see WorkerHosts
+	queues    []QueueLimit
+	layouts   layouts
+	paused    paused
+	databases databases
 }
 
 // None are the settings with nothing set.
@@ -70,15 +70,15 @@ const (
 	MaxDenied = 1_000  // acllog-max-len: the same
 )
 
-// Get returns a setting's value in canonical form, and whether it is set.
+// Get returns a setting's value in canonical form, and whether CONFIG SET or the configuration gives one.
 func (s *Settings) Get(name string) (value string, ok bool) {
-	value, ok = s.values[name]
+	value, ok = s.effective[name]
 	return value, ok
 }
 
 // Int returns the value of an integer setting, or otherwise if it is not set.
 func (s *Settings) Int(name string, otherwise int64) int64 {
-	if n, ok := num.Parse([]byte(s.values[name])); ok {
+	if n, ok := num.Parse([]byte(s.effective[name])); ok {
 		return n
 	}
 	return otherwise
@@ -90,8 +90,13 @@ func (s *Settings) MaxMemory() uint64 { return s.memory }
 // Misses reports whether missing keys are notified.
 func (s *Settings) Misses() bool { return s.notify&notify.Miss != 0 }
 
-// removes reports whether a value is Unset. In WorkerUsers that word names a user.
-func removes(name, value string) bool { return value == Unset && name != WorkerUsers }
+// removes reports whether a value is Unset. In WorkerUsers that word names a user, so the empty list stands for it.
+func removes(name, value string) bool {
+	if name == WorkerUsers {
+		return value == ""
+	}
+	return value == Unset
+}
 
 // With returns a copy with pairs of names and values added or replaced.
 func With(s *Settings, pairs [][]byte) *Settings {
@@ -101,6 +106,9 @@ func With(s *Settings, pairs [][]byte) *Settings {
 		name, value := string(pairs[i]), string(pairs[i+1])
 		if name == QueueLimits {
 			value = amendQueueLimits(values[name], value)
+		}
+		if name == Databases && furtherDatabases(value) <= furtherDatabases(values[name]) {
+			continue
 		}
 		if removes(name, value) {
 			delete(values, name)
@@ -117,16 +125,15 @@ func newSettings(values map[string]string) *Settings {
 	if len(values) == 0 {
 		return None
 	}
-	s := &Settings{values: values, work: workLimitsOf(values)}
-	limit, ok := values["maxmemory"]
-	if !ok {
-		limit = values[MemoryFlag]
-	}
-	s.memory, _ = ParseBytes(limit)
+	s := &Settings{values: values, effective: layered(values)}
+	s.queues = ReadQueueLimits(values[QueueLimits+configuredSuffix] + " " + values[QueueLimits])
+	values = s.effective
+	s.work = workLimitsOf(values)
+	s.databases = readDatabases(values)
+	s.memory, _ = ParseBytes(values[maxMemory])
 	_, s.diskFull = values[DiskFull]
 	s.evicts = values[Policy] == VolatileTTL
 	s.workers = readWorkers(values[WorkerHosts])
-	s.queues = ReadQueueLimits(values[QueueLimitsFlag] + " " + values[QueueLimits])
 	s.layouts = readLayouts(values[KeyLayouts])
 	s.paused = readPaused(values[PausedKeys])
 	s.notify, _ = notify.Parse(values["notify-keyspace-events"])
@@ -144,7 +151,7 @@ func BufferLimits(normal, pubsub uint64) string {
 // BufferLimits returns how many bytes may be buffered for a normal client and for a
 // subscriber. The arguments are the defaults.
 func (s *Settings) BufferLimits(normal, pubsub uint64) (uint64, uint64) {
-	words := strings.Fields(s.values["client-output-buffer-limit"])
+	words := strings.Fields(s.effective["client-output-buffer-limit"])
 	limit := func(class string, otherwise uint64) uint64 {
 		if i := slices.Index(words, class); i >= 0 && i+1 < len(words) {
 			if n, ok := ParseBytes(words[i+1]); ok {
@@ -198,7 +205,7 @@ func (s *Settings) MayBeCold(data int64) bool {
 // isShared reports whether a standby gets a setting from its primary.
 func isShared(name string) bool {
 	switch name {
-	case "maxmemory", "maxmemory-clients", "work-memory", "maxclients", "protected-mode", SentinelName, SentinelSaved:
+	case maxMemory, "maxmemory-clients", "work-memory", "maxclients", "protected-mode", SentinelName, SentinelSaved:
 		return false
 	}
 	return slices.ContainsFunc(knownSettings, func(s setting) bool { return s.name == name })
@@ -238,9 +245,9 @@ func ForBackup(s *Settings) *Settings {
 	return s
 }
 
-// KeepOwn returns restored settings with those that belong to the cluster.
+// KeepOwn returns restored settings with those that belong to the cluster, and with no fewer databases.
 func KeepOwn(own, restored *Settings) *Settings {
-	for _, name := range ofCluster {
+	for _, name := range append([]string{Databases}, ofCluster...) {
 		if value, ok := own.Get(name); ok {
 			restored = With(restored, [][]byte{[]byte(name), []byte(value)})
 		}
@@ -251,8 +258,8 @@ func KeepOwn(own, restored *Settings) *Settings {
 // Changes lists the settings that differ, as name=value. It leaves out what the nodes record about their machines.
 func Changes(before, after *Settings) (changes []string) {
 	compare := func(name string) {
-		was, wasSet := before.Get(name)
-		switch now, set := after.Get(name); {
+		was, wasSet := before.values[name]
+		switch now, set := after.values[name]; {
 		case now == was && set == wasSet:
 		case set:
 			changes = append(changes, name+"="+now)
@@ -263,8 +270,9 @@ func Changes(before, after *Settings) (changes []string) {
 	for _, s := range knownSettings {
 		compare(s.name)
 	}
-	compare(MemoryFlag)
-	compare(QueueLimitsFlag)
+	for _, s := range knownSettings {
+		compare(s.name + configuredSuffix)
+	}
 	return changes
 }
 

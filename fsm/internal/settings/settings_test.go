@@ -51,7 +51,7 @@ func TestParseSetting(t *testing.T) {
 		{"maxmemory", "1zb", "argument must be a memory value"},
 		{"maxmemory", "99999999999gb", "argument must be a memory value"},
 		{"maxmemory", "-1", "argument must be a memory value"},
-		{"maxmemory-policy", "allkeys-lru", "trivet supports only noeviction and volatile-ttl"},
+		{"maxmemory-policy", "allkeys-lru", "trivet supports only noeviction and volatile-ttl here; give a cache its own database, with db-maxmemory and the db-maxmemory-policy allkeys-lrm, volatile-lrm or volatile-ttl"},
 		{"timeout", "01", "argument couldn't be parsed into an integer"},
 		{"timeout", "2147483648", "argument must be between 0 and 2147483647 inclusive"},
 		{"client-output-buffer-limit", "pubsub 1 2 3", "trivet has hard limits for the classes normal and pubsub, and no others: all else must be 0"},
@@ -82,7 +82,7 @@ func TestSettings(t *testing.T) {
 	m := fsmtest.New(t)
 	before := m.State.Settings()
 	m.Do(1, "SETTINGS|SET", "maxmemory", "5000", "timeout", "7", "of-the-future", "x")
-	m.Do(1, "SETTINGS|SET", fsm.MemoryFlag, "9000")
+	m.Do(1, "SETTINGS|SET", "maxmemory-flag", "9000")
 	if _, ok := before.Get("timeout"); ok || before.MaxMemory() != 0 {
 		t.Error("settings that were read have changed")
 	}
@@ -99,7 +99,7 @@ func TestSettings(t *testing.T) {
 	if s := m.State.Settings(); s.MaxMemory() != 9000 || s.Int("timeout", 3) != 3 || pubsubLimit(s) != 7 {
 		t.Errorf("settings after some were taken back: %+v", s)
 	}
-	m.Do(1, "SETTINGS|SET", fsm.MemoryFlag, fsm.Unset, "client-output-buffer-limit", fsm.Unset)
+	m.Do(1, "SETTINGS|SET", "maxmemory-flag", fsm.Unset, "client-output-buffer-limit", fsm.Unset)
 	if len(fsmtest.Encoded(t, m.State)) >= len(fsmtest.Encoded(t, fsmtest.New(t).State))+40 { // the origin
 		t.Error("no settings take room in a snapshot")
 	}

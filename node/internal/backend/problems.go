@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/trivetdb/trivet/fsm"
 )
 
 // A Problem is something that keeps a cluster from doing its job, or puts its data at risk, although its nodes may all
@@ -29,6 +31,8 @@ const (
 	CheckBackup    = "backup"
 	CheckMachines  = "machines"
 	CheckTime      = "time"
+	CheckDatabases = "databases"
+	CheckSettings  = "settings"
 )
 
 // A Refusal is a reason why producers get errors.
@@ -54,6 +58,17 @@ const staleArchive = 60
 // Diagnose returns the problems that follow from the rest of s.
 func (s *ClusterStatus) Diagnose() (found []Problem) {
 	found = append(s.Node.refusals(), s.Node.Time.problems()...)
+	for _, d := range s.Node.Databases {
+		found = append(found, d.problems()...)
+	}
+	for _, name := range s.Node.Overridden {
+		back := fsm.Unset
+		if name == fsm.WorkerUsers {
+			back = `""`
+		}
+		found = append(found, Problem{CheckSettings, false, fmt.Sprintf("CONFIG SET has overridden the %s in the configuration of %s, also after restarts", name, s.Node.Name),
+			fmt.Sprintf("see the value with CONFIG GET %s, and copy it into the configuration if it is to stay; then run CONFIG SET %[1]s %s", name, back)})
+	}
 	if s.Node.JobsHeld {
 		found = append(found, Problem{CheckWorkers, true, "workers get no more jobs, because there is no space for their results and subtasks",
 			"delete results or unwanted jobs, or add memory or disk space"})

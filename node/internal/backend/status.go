@@ -3,8 +3,6 @@ package backend
 import (
 	"net"
 	"strconv"
-
-	"github.com/trivetdb/trivet/fsm"
 )
 
 // A Member is one node of the cluster.
@@ -113,10 +111,13 @@ type Status struct {
 
 	Time TimeStatus `json:"time"`
 
+	Databases []Database `json:"databases,omitempty"`
+	// Overridden names the settings of its configuration that CONFIG SET has given another value.
+	Overridden []string `json:"overridden_settings,omitempty"`
+
 	// These are only for INFO.
-	ExpiringHashes [fsm.Databases]int `json:"-"` // by database, the hashes with fields that expire
-	ExpiredFields  uint64             `json:"-"`
-	PopsInTransit  int                `json:"-"`
+	ExpiredFields uint64 `json:"-"`
+	PopsInTransit int    `json:"-"`
 }
 
 // A TimeStatus says how the cluster's time, by which keys expire, compares with the voters' clocks.

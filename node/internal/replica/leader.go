@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"strconv"
 	"time"
@@ -64,47 +65,41 @@ func (r *Replica) dueBy(t int64) (due bool) {
 	return due
 }
 
-// RaiseLevel raises the cluster's level. The layouts of keys go with it, so that limits and eviction never lack them.
+// RaiseLevel raises the cluster's level. The settings that the level brings go with it, so that no client finds the cluster without them.
 func (r *Replica) RaiseLevel(ctx context.Context, level uint64) error {
-	var g fsm.Group
-	if fsm.FeatureKeyLayouts.On(level) && r.cfg.KeyLayouts != "" {
-		g.Add(fsm.Lookup("SETTINGS|SET"), [][]byte{nil, []byte(fsm.KeyLayouts), []byte(r.cfg.KeyLayouts)}, nil)
-	}
+	g := r.settingsAt(level)
 	g.Add(fsm.Lookup("TX|LEVEL"), [][]byte{nil, strconv.AppendUint(nil, level, 10)}, nil)
-	_, _, err := r.Write(ctx, 0, &g)
+	_, _, err := r.Write(ctx, 0, g)
 	return err
 }
 
-// proposeFlags has the leader put its limits into the log if the state has others, so
-// that all nodes refuse the same commands. A limit from CONFIG SET takes precedence.
-func (r *Replica) proposeFlags(ctx context.Context) {
-	if r.group.Leads() {
-		r.proposeFlag(ctx, fsm.MemoryFlag, strconv.FormatUint(r.cfg.MaxMemory, 10), "0")
-		if r.machine.Level() >= fsm.SettingLevel(fsm.QueueLimits, "") {
-			r.proposeFlag(ctx, fsm.QueueLimitsFlag, r.cfg.QueueLimits, "")
-		}
-		if fsm.FeatureKeyLayouts.On(r.machine.Level()) {
-			r.proposeFlag(ctx, fsm.KeyLayouts, r.cfg.KeyLayouts, "")
-		}
-	}
-}
-
-func (r *Replica) proposeFlag(ctx context.Context, setting, own, none string) {
-	replicated := none
-	r.View(func(s *fsm.State) {
-		if v, ok := s.Settings().Get(setting); ok {
-			replicated = v
-		}
-	})
-	if own == replicated {
+// proposeSettings has the leader put its configuration into the log if the state has another, so that all nodes use the same.
+func (r *Replica) proposeSettings(ctx context.Context) {
+	if !r.group.Leads() {
 		return
 	}
-	if own == none {
-		own = fsm.Unset
+	g := r.settingsAt(r.machine.Level())
+	if g.Len() == 0 {
+		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, r.cfg.Timing.Hold)
 	defer cancel()
-	if _, err := r.Do(ctx, "SETTINGS|SET", setting, own); err != nil {
-		r.log.Warn("cannot replicate a limit yet; trying again", "setting", setting, "err", err)
+	if _, _, err := r.Write(ctx, 0, g); err != nil {
+		r.log.Warn("cannot replicate the configured settings yet; trying again", "err", err)
 	}
+}
+
+// settingsAt returns a group that gives the state this node's settings for a level. It is empty if the state has them.
+func (r *Replica) settingsAt(level uint64) *fsm.Group {
+	var present *fsm.Settings
+	r.View(func(s *fsm.State) { present = s.Settings() })
+	pairs := r.cfg.Settings.Updates(present, level)
+	if layouts, _ := present.Get(fsm.KeyLayouts); fsm.FeatureKeyLayouts.On(level) && layouts != r.cfg.KeyLayouts {
+		pairs = append(pairs, []byte(fsm.KeyLayouts), []byte(cmp.Or(r.cfg.KeyLayouts, fsm.Unset)))
+	}
+	g := new(fsm.Group)
+	if pairs != nil {
+		g.Add(fsm.Lookup("SETTINGS|SET"), append([][]byte{nil}, pairs...), nil)
+	}
+	return g
 }

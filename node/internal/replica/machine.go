@@ -56,6 +56,7 @@ type machine struct {
 	restoring atomic.Bool
 	summaryMu sync.Mutex
 	summary   Summary
+	usage     []fsm.DatabaseUsage
 
 	applyTime atomic.Int64 // nanoseconds of the entries since the last snapshot
 
@@ -355,6 +356,7 @@ func (m *machine) copyFacts() {
 	m.bytes.Store(summary.Bytes)
 	m.summaryMu.Lock()
 	m.summary = summary
+	m.usage = m.state.AppendUsage(m.usage[:0])
 	m.summaryMu.Unlock()
 	if low := m.lowAllowance.Load(); low > 0 && summary.allowance.left < low && m.lowAllowance.CompareAndSwap(low, 0) {
 		task.Signal(m.allowanceLow)

@@ -32,12 +32,11 @@ type Config struct {
 	Compute   func(input []byte, progress func(steps int)) // see host.Host
 
 	Timing        Timing
-	SkipEntries   []uint // indexes of log entries that an operator has all nodes leave out
-	SnapshotBytes int64  // of log, after which a snapshot is due at the earliest
-	MaxMemory     uint64 // the limit that this node proposes as leader; 0 for none
-	QueueLimits   string // likewise
-	KeyLayouts    string // likewise; see layout.Set
-	Memory        int64  // of this node, in bytes; what does not fit into a share of it is evicted
+	SkipEntries   []uint         // indexes of log entries that an operator has all nodes leave out
+	SnapshotBytes int64          // of log, after which a snapshot is due at the earliest
+	Settings      fsm.Configured // that this node proposes as leader
+	KeyLayouts    string         // likewise; see layout.Set
+	Memory        int64          // of this node, in bytes; what does not fit into a share of it is evicted
 
 	KeyFilter fsm.KeyFilter // chooses the keys for Search
 	Closed    func() bool   // whether this node, as the leader, refuses the writes of other nodes
@@ -164,7 +163,7 @@ func (r *Replica) Start() {
 	tasks.Every(delayPeriod, (&delayWatcher{Replica: r}).check)
 	tasks.Every(500*time.Millisecond, newLostPops(r).giveBack)
 	tasks.Every(lagPeriod, (&lagWatch{Replica: r}).check)
-	tasks.Every(time.Second, r.proposeFlags)
+	tasks.Every(time.Second, r.proposeSettings)
 	tasks.Every(time.Second, r.compareSkipped)
 }
 

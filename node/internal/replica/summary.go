@@ -1,26 +1,28 @@
 package replica
 
-import "github.com/trivetdb/trivet/fsm"
+import (
+	"slices"
+
+	"github.com/trivetdb/trivet/fsm"
+)
 
 // A Summary is the state in figures, as of the last applied entry.
 type Summary struct {
-	Keys, Expiring [fsm.Databases]int
-	ExpiringHashes [fsm.Databases]int
-	Bytes          int64  // see fsm.State.Bytes
-	MaxMemory      uint64 // the limit on Bytes; 0 for none
-	Expired        uint64 // see fsm.State.Expired
-	ExpiredFields  uint64 // see fsm.State.ExpiredFields
-	Evicted        uint64 // see fsm.State.Evicted
-	Overruns       uint64 // see fsm.State.Overruns
-	PopsInTransit  int    // see fsm.State.PopsInTransit
-	Hold           fsm.Hold
-	Footprint      fsm.Footprint
-	Fullness       fsm.Fullness
-	Link           fsm.Link
-	Feed           fsm.Feed
-	Settings       *fsm.Settings
-	changes        uint64
-	allowance      allowance
+	Bytes         int64  // see fsm.State.Bytes
+	MaxMemory     uint64 // the limit on Bytes; 0 for none
+	Expired       uint64 // see fsm.State.Expired
+	ExpiredFields uint64 // see fsm.State.ExpiredFields
+	Evicted       uint64 // see fsm.State.Evicted
+	Overruns      uint64 // see fsm.State.Overruns
+	PopsInTransit int    // see fsm.State.PopsInTransit
+	Hold          fsm.Hold
+	Footprint     fsm.Footprint
+	Fullness      fsm.Fullness
+	Link          fsm.Link
+	Feed          fsm.Feed
+	Settings      *fsm.Settings
+	changes       uint64
+	allowance     allowance
 }
 
 // An allowance is what fsm.State.Allowance and Grant return.
@@ -37,9 +39,6 @@ func summarize(s *fsm.State) Summary {
 	sum.allowance.made, sum.allowance.early = s.Grant()
 	sum.Link, sum.Feed, sum.Evicted, sum.Settings = s.Link(), s.Feed(), s.Evicted(), s.Settings()
 	sum.Fullness = s.Fullness()
-	for db := range fsm.Databases {
-		sum.Keys[db], sum.Expiring[db], sum.ExpiringHashes[db] = s.Len(db), s.Expiring(db), s.ExpiringHashes(db)
-	}
 	return sum
 }
 
@@ -48,13 +47,24 @@ func (r *Replica) Summary() Summary {
 	m := r.machine
 	m.summaryMu.Lock()
 	defer m.summaryMu.Unlock()
+	if m.summary.Settings == nil {
+		m.summary.Settings = new(fsm.Settings) // nothing is applied yet
+	}
 	return m.summary
 }
 
+// Usage returns the databases that are in use. Like Summary, it does not wait.
+func (r *Replica) Usage() []fsm.DatabaseUsage {
+	m := r.machine
+	m.summaryMu.Lock()
+	defer m.summaryMu.Unlock()
+	return slices.Clone(m.usage)
+}
+
 // KeyCount returns the number of keys in all databases.
-func (s Summary) KeyCount() (n int) {
-	for _, keys := range s.Keys {
-		n += keys
+func (r *Replica) KeyCount() (n int) {
+	for _, db := range r.Usage() {
+		n += db.Keys
 	}
 	return n
 }

@@ -168,7 +168,7 @@ func readRDB(data io.Reader, key func(*rdb.Key, piece) error, library func(code 
 		case err == io.EOF && r.StreamDB() < fsm.Databases:
 			return max(r.StreamDB(), 0), nil
 		case err == io.EOF:
-			return 0, stop{fmt.Errorf("the primary writes to database %d, and trivet has %d", r.StreamDB(), fsm.Databases)}
+			return 0, stop{fmt.Errorf("the primary writes to database %d, and trivet has at most %d", r.StreamDB(), fsm.Databases)}
 		case err != nil:
 			return 0, stop{fmt.Errorf("trivet cannot load the primary's data: %w", err)}
 		}
@@ -179,7 +179,7 @@ func checkKey(k *rdb.Key) error {
 	why := ""
 	switch {
 	case k.DB >= fsm.Databases:
-		why = fmt.Sprintf("trivet has %d databases", fsm.Databases)
+		why = fmt.Sprintf("trivet has at most %d databases", fsm.Databases)
 	case k.Value.ModuleData:
 		why = "it has metadata of a module, and trivet has no modules"
 	case k.ExpireAt < 0:

@@ -35,7 +35,7 @@ func IsPoll(c *fsm.Command, args [][]byte) bool {
 // A Reader runs a command on the node's own data. The arguments follow the command's name.
 type Reader func(c *fsm.Command, args ...[]byte) resp.Value
 
-// A Gate holds jobs back while the cluster is full.
+// A Gate holds jobs back while the cluster or the database is full.
 type Gate interface {
 	Scarce() bool
 	AdmitsPop(ready func() bool) bool

@@ -193,7 +193,7 @@ func TestFieldExpiryIsBounded(t *testing.T) {
 		t.Fatalf("next due at %d, %v", at, ok)
 	}
 	left := func() int {
-		return fsmtest.StoreOf(m.State).Keys.DBs[0].Get([]byte("h")).Value().(value.Container).Size()
+		return fsmtest.StoreOf(m.State).Keys.DBs.At(0).Get([]byte("h")).Value().(value.Container).Size()
 	}
 	for i, want := range []int{n + 2 - exec.MaxExpiredPerEntry, n + 2 - 2*exec.MaxExpiredPerEntry} {
 		m.Entry(300)
@@ -210,7 +210,7 @@ func TestFieldExpiryIsBounded(t *testing.T) {
 	if got := left(); got != 3 {
 		t.Errorf("%d fields are left", got)
 	}
-	if o := fsmtest.StoreOf(m.State).Keys.DBs[0].Get([]byte("h")); o.FieldsExpire() {
+	if o := fsmtest.StoreOf(m.State).Keys.DBs.At(0).Get([]byte("h")); o.FieldsExpire() {
 		t.Error("a hash without deadlines is kept as one that has some")
 	}
 	if _, ok := m.State.NextDue(); ok {
@@ -273,7 +273,7 @@ func TestExpiringHashEncoding(t *testing.T) {
 	plain := fsmtest.Encoded(t, m.State)
 	m.Do(0, "HPEXPIREAT", "h", "300", "FIELDS", "1", "field")
 	data := fsmtest.Encoded(t, m.State)
-	if back := fsmtest.Restored(t, m.State); fsmtest.StoreOf(back).Keys.DBs[0].Get([]byte("h")).Value().(*value.ExpiringHash).Due.Size() != 1 {
+	if back := fsmtest.Restored(t, m.State); fsmtest.StoreOf(back).Keys.DBs.At(0).Get([]byte("h")).Value().(*value.ExpiringHash).Due.Size() != 1 {
 		t.Error("the deadline is lost")
 	}
 	fields := []byte("\x05field\x01v\x05other\x01w")
@@ -282,7 +282,7 @@ func TestExpiringHashEncoding(t *testing.T) {
 		t.Fatalf("the encodings are %q and %q", plain, data)
 	}
 	m.Do(0, "HPERSIST", "h", "FIELDS", "1", "field")
-	if o := fsmtest.StoreOf(m.State).Keys.DBs[0].Get([]byte("h")); o.FieldsExpire() || bytes.Contains(fsmtest.Encoded(t, m.State), deadlines) {
+	if o := fsmtest.StoreOf(m.State).Keys.DBs.At(0).Get([]byte("h")); o.FieldsExpire() || bytes.Contains(fsmtest.Encoded(t, m.State), deadlines) {
 		t.Error("a hash without deadlines is not what it was")
 	}
 	if _, err := fsm.Decode(bytes.NewReader(fsmtest.Sealed(data))); err != nil {

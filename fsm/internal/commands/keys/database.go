@@ -44,19 +44,33 @@ func FlushAll(tx *exec.Tx, args [][]byte) resp.Value {
 	if !flushMode(args) {
 		return errs.Syntax
 	}
-	tx.Charge(keyspace.Databases * keyspace.ClearWork)
-	for db := range keyspace.Databases {
+	tx.Charge(keyspace.FirstDatabases * keyspace.ClearWork)
+	for db := range keyspace.FirstDatabases {
 		tx.ForgetPopsOf(db)
 		tx.Clear(db)
+	}
+	if tx.Settings().Databases() > keyspace.FirstDatabases {
+		flushFurther(tx)
 	}
 	tx.Keyspace().DropSchedule()
 	return resp.OK
 }
 
+// flushFurther empties the databases beyond the first ones. Those that are empty cost nothing.
+func flushFurther(tx *exec.Tx) {
+	tx.ForgetPopsBetween(keyspace.FirstDatabases, keyspace.Databases)
+	for db := keyspace.FirstDatabases; db < keyspace.Databases; db++ {
+		if tx.Keyspace().DBs.BytesOf(db) > 0 {
+			tx.Charge(keyspace.ClearWork)
+			tx.Clear(db)
+		}
+	}
+}
+
 // moveKey changes tx.DB for a while, as reads, writes and notifications go to the
 // database there.
 func moveKey(tx *exec.Tx, args [][]byte) resp.Value {
-	db, fail := syntax.DB(args[2], errs.NotInteger, errs.Int32)
+	db, fail := syntax.DB(tx, args[2], errs.NotInteger, errs.Int32)
 	switch {
 	case fail.IsError():
 		return fail
@@ -68,14 +82,14 @@ func moveKey(tx *exec.Tx, args [][]byte) resp.Value {
 		return resp.Int(0)
 	}
 	from := tx.DB
-	tx.DB = db
+	tx.Select(db)
 	defer func() { tx.DB = from }()
 	if tx.Get(args[1]) != nil {
 		return resp.Int(0)
 	}
 	tx.Charge(copyWork(tx, o))
 	tx.MovesKeys()
-	tx.Keyspace().Moved(tx.Put(args[1], tx.Keyspace().Leaving(&tx.Keyspace().DBs[from], args[1], o)))
+	tx.Keyspace().Moved(tx.Put(args[1], tx.Keyspace().Leaving(tx.Keyspace().DBs.At(from), args[1], o)))
 	tx.DB = from
 	tx.Remove(args[1])
 	tx.Notify(notify.Generic, "move_from", args[1])
@@ -86,11 +100,11 @@ func moveKey(tx *exec.Tx, args [][]byte) resp.Value {
 
 // swapDB swaps the contents of two databases. Clients stay in theirs.
 func swapDB(tx *exec.Tx, args [][]byte) resp.Value {
-	first, fail := syntax.DB(args[1], errFirstDB, errFirstDB)
+	first, fail := syntax.DB(tx, args[1], errFirstDB, errFirstDB)
 	if fail.IsError() && fail.Str != errs.DBIndex.Str {
 		return fail
 	}
-	second, fail2 := syntax.DB(args[2], errSecondDB, errSecondDB)
+	second, fail2 := syntax.DB(tx, args[2], errSecondDB, errSecondDB)
 	switch {
 	case fail2.IsError():
 		return fail2
@@ -119,7 +133,7 @@ func parseCopyOptions(tx *exec.Tx, args [][]byte) (opt copyOptions, fail resp.Va
 			opt.replace = true
 		case resp.Is(args[i], "DB") && i+1 < len(args):
 			i++
-			opt.db, fail = syntax.DB(args[i], errs.NotInteger, errs.Int32)
+			opt.db, fail = syntax.DB(tx, args[i], errs.NotInteger, errs.Int32)
 		default:
 			return opt, errs.Syntax
 		}
@@ -143,7 +157,7 @@ func copyKey(tx *exec.Tx, args [][]byte) resp.Value {
 		return resp.Int(0)
 	}
 	was := tx.DB
-	tx.DB = opt.db
+	tx.Select(opt.db)
 	defer func() { tx.DB = was }()
 	old := tx.Get(args[2])
 	if old != nil && !opt.replace {

@@ -43,7 +43,7 @@ func TestDumpAndRestore(t *testing.T) {
 		if v := m.Do(0, "RESTORE", "copy", "0", payload.Str, "REPLACE"); v.Str != "OK" {
 			t.Fatalf("%s: %v", key.Str, v)
 		}
-		a, b := fsmtest.StoreOf(m.State).Keys.DBs[0].Get([]byte(key.Str)), fsmtest.StoreOf(m.State).Keys.DBs[0].Get([]byte("copy"))
+		a, b := fsmtest.StoreOf(m.State).Keys.DBs.At(0).Get([]byte(key.Str)), fsmtest.StoreOf(m.State).Keys.DBs.At(0).Get([]byte("copy"))
 		b.Rev = a.Rev
 		if o, p := fsmtest.EncodedObject(a), fsmtest.EncodedObject(b); o != p {
 			t.Errorf("%s: the copy is\n%q, not\n%q", key.Str, p, o)
@@ -92,7 +92,7 @@ func TestDumpOfClassicValues(t *testing.T) {
 		args := fsmtest.Bulks("", "k", string(v.Append(nil, resp.Canonical)))
 		m.Write(0, 0, fsm.Lookup("CLASSIC|SET"), args, []bool{false, false, true})
 		got := m.Do(0, "DUMP", "k")
-		if o := fsmtest.StoreOf(m.State).Keys.DBs[0].Get([]byte("k")); (o.Kind == keyspace.Classic) != (got.Str == spec.ErrorID("dump-classic").Reply().Str) {
+		if o := fsmtest.StoreOf(m.State).Keys.DBs.At(0).Get([]byte("k")); (o.Kind == keyspace.Classic) != (got.Str == spec.ErrorID("dump-classic").Reply().Str) {
 			t.Errorf("value %d: %v", i, got)
 		}
 	}

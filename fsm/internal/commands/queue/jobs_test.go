@@ -93,7 +93,7 @@ func TestManyJobsAreDue(t *testing.T) {
 	m.Entry(10 + jobs.TriedTime)
 	m.Entry(10 + jobs.TriedTime)
 	m.Entry(10 + jobs.TriedTime)
-	if _, ok := m.State.NextDue(); ok || fsmtest.StoreOf(m.State).Keys.DBs[keyspace.JobsDB].Size > 0 {
+	if _, ok := m.State.NextDue(); ok || fsmtest.StoreOf(m.State).Keys.DBs.At(keyspace.JobsDB).Size > 0 {
 		t.Error("something is left")
 	}
 }
@@ -114,8 +114,8 @@ func TestJobsRollBack(t *testing.T) {
 	if !strings.Contains(v.Str, "budget") {
 		t.Fatalf("got %+v", v)
 	}
-	if got := m.Do(5, "LRANGE", "q", "0", "-1"); len(got.Elems) != 1 || fsmtest.StoreOf(m.State).Keys.DBs[keyspace.JobsDB].Size != 2 {
-		t.Errorf("%v in the list, %d tables", got, fsmtest.StoreOf(m.State).Keys.DBs[keyspace.JobsDB].Size)
+	if got := m.Do(5, "LRANGE", "q", "0", "-1"); len(got.Elems) != 1 || fsmtest.StoreOf(m.State).Keys.DBs.At(keyspace.JobsDB).Size != 2 {
+		t.Errorf("%v in the list, %d tables", got, fsmtest.StoreOf(m.State).Keys.DBs.At(keyspace.JobsDB).Size)
 	}
 	if len(fsmtest.Encoded(t, m.State)) > len(before)+200 { // the reply
 		t.Error("something is left")
@@ -153,7 +153,7 @@ func TestJobsTakeMemory(t *testing.T) {
 		t.Errorf("got %+v", v)
 	}
 	m.Do(6, "QUEUE|DONE", "DONE", "q", m.Lease(6, "q", "LEASE", "9"))
-	if n := m.State.Bytes(); n > 300 || fsmtest.StoreOf(m.State).Keys.DBs[keyspace.JobsDB].Size > 1 { // that the list had leases
+	if n := m.State.Bytes(); n > 300 || fsmtest.StoreOf(m.State).Keys.DBs.At(keyspace.JobsDB).Size > 1 { // that the list had leases
 		t.Errorf("%d bytes are left", n)
 	}
 	m.Entry(6 + jobs.UsedTime)
@@ -179,7 +179,7 @@ func TestUsedLists(t *testing.T) {
 	}
 	m.Do(at, "LPOP", "q")
 	m.Entry(at + jobs.UsedTime)
-	if known(at+jobs.UsedTime) != 0 || fsmtest.StoreOf(m.State).Keys.DBs[keyspace.JobsDB].Size != 0 {
+	if known(at+jobs.UsedTime) != 0 || fsmtest.StoreOf(m.State).Keys.DBs.At(keyspace.JobsDB).Size != 0 {
 		t.Error("an empty list is not forgotten")
 	}
 }

@@ -285,7 +285,7 @@ func queueScan(tx *exec.Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	found, next := tx.Keyspace().DBs[keyspace.JobsDB+tx.DB].Page(tx, cursor, opt.Count)
+	found, next := tx.Keyspace().DBs.At(keyspace.JobsDB+tx.DB).Page(tx, cursor, opt.Count)
 	reply := tx.NewReply(2)
 	lists := []resp.Value{}
 	for _, key := range found {

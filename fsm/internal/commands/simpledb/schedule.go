@@ -21,7 +21,7 @@ var errTimestamp = resp.Err("Timestamp must be formatted Y-m-d H:M:S")
 
 // schedule returns the schedule, or nil if it is empty.
 func schedule(s *keyspace.Keyspace) *value.SortedSet {
-	if o := s.DBs[keyspace.ScheduleDB].Get(keyspace.ScheduleKey); o != nil {
+	if o := s.DBs.At(keyspace.ScheduleDB).Get(keyspace.ScheduleKey); o != nil {
 		return o.Value().(*value.SortedSet)
 	}
 	return nil
@@ -29,7 +29,7 @@ func schedule(s *keyspace.Keyspace) *value.SortedSet {
 
 // changeSchedule returns the schedule for changing. It must not be empty afterwards.
 func changeSchedule(s *keyspace.Keyspace) *value.SortedSet {
-	k := &s.DBs[keyspace.ScheduleDB]
+	k := s.DBs.Open(keyspace.ScheduleDB)
 	o := k.Get(keyspace.ScheduleKey)
 	if o == nil {
 		o, _ = s.Put(k, keyspace.ScheduleKey, keyspace.New(keyspace.ZSet, value.NewSortedSet(s.Epoch())))

@@ -20,13 +20,13 @@ func TestBitmapsUnchanged(t *testing.T) {
 		return m.Write(1, 0, fsm.Lookup(words[0]), fsmtest.Bulks(words...), nil)
 	}
 	run("SETBIT", "b", "9", "1")
-	o := fsmtest.StoreOf(m.State).Keys.DBs[0].Get([]byte("b"))
+	o := fsmtest.StoreOf(m.State).Keys.DBs.At(0).Get([]byte("b"))
 	rev := o.Rev
 	run("SETBIT", "b", "9", "1")
 	run("BITFIELD", "b", "GET", "u8", "0", "GET", "u8", "99")
 	run("BITFIELD", "b", "SET", "u8", "8", "64")
 	run("BITFIELD", "none", "GET", "u8", "0")
-	if now := fsmtest.StoreOf(m.State).Keys.DBs[0].Get([]byte("b")); now.Rev != rev {
+	if now := fsmtest.StoreOf(m.State).Keys.DBs.At(0).Get([]byte("b")); now.Rev != rev {
 		t.Error("a command that changed nothing changed the object")
 	}
 	if m.State.Len(0) != 1 {

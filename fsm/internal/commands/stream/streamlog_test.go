@@ -21,7 +21,7 @@ func TestStreamEncoding(t *testing.T) {
 		fsmtest.Applied(t, st, 1000, commands...)
 		var b bytes.Buffer
 		e := value.NewEncoder(&b)
-		fsmtest.StoreOf(st).Keys.DBs[2].Get([]byte("s")).Value().(*value.Stream).Encode(e)
+		fsmtest.StoreOf(st).Keys.DBs.At(2).Get([]byte("s")).Value().(*value.Stream).Encode(e)
 		if err := e.Flush(); err != nil {
 			t.Fatal(err)
 		}

@@ -43,7 +43,7 @@ func TestReleasedInOrder(t *testing.T) {
 		}
 		m.State = fsmtest.Restored(t, m.State)
 		var got []uint64
-		s := fsmtest.StoreOf(m.State).Keys.DBs[0].Get([]byte("s")).Value().(*value.Stream)
+		s := fsmtest.StoreOf(m.State).Keys.DBs.At(0).Get([]byte("s")).Value().(*value.Stream)
 		s.Group([]byte("g")).Released.Each(0, func(_ value.Turn, id *value.StreamID) bool {
 			got = append(got, id.Ms)
 			return true

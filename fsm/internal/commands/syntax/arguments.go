@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/internal/errs"
-	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
@@ -118,13 +118,13 @@ func PopCount(args [][]byte, countFirst bool) (int64, resp.Value) {
 
 // DB reads the number of a database. The caller gives the errors for an argument that
 // is no integer or exceeds 32 bits, since they differ by command.
-func DB(arg []byte, notInteger, tooLarge resp.Value) (int, resp.Value) {
+func DB(tx *exec.Tx, arg []byte, notInteger, tooLarge resp.Value) (int, resp.Value) {
 	switch n, ok := num.Parse(arg); {
 	case !ok:
 		return 0, notInteger
 	case n < math.MinInt32 || n > math.MaxInt32:
 		return 0, tooLarge
-	case n < 0 || n >= keyspace.Databases:
+	case n < 0 || n >= int64(tx.Settings().Databases()):
 		return 0, errs.DBIndex
 	default:
 		return int(n), resp.Nil

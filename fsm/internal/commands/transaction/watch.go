@@ -3,7 +3,6 @@ package transaction
 import (
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
-	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -36,7 +35,7 @@ func txWatch(tx *exec.Tx, args [][]byte) resp.Value {
 	for i := 1; i+2 < len(args); i += 3 {
 		db, ok := num.Parse(args[i])
 		rev, ok2 := num.Parse(args[i+2])
-		if !ok || !ok2 || db < 0 || db >= keyspace.Databases {
+		if !ok || !ok2 || db < 0 || db >= int64(tx.Settings().Databases()) {
 			return errs.Syntax
 		}
 		if tx.DB = int(db); !unchangedSince(tx, args[i+1], rev) {
@@ -49,10 +48,10 @@ func txWatch(tx *exec.Tx, args [][]byte) resp.Value {
 
 func txSelect(tx *exec.Tx, args [][]byte) resp.Value {
 	db, ok := num.Parse(args[1])
-	if !ok || db < 0 || db >= keyspace.Databases {
+	if !ok || db < 0 || db >= int64(tx.Settings().Databases()) {
 		return errs.Syntax
 	}
-	tx.DB = int(db)
+	tx.Select(int(db))
 	return resp.OK
 }
 

@@ -79,7 +79,7 @@ func TestZRandMember(t *testing.T) {
 func TestSortedSetRevisions(t *testing.T) {
 	m := fsmtest.New(t)
 	m.Do(0, "ZADD", "z", "1", "a", "2", "b")
-	rev := func() uint64 { return fsmtest.StoreOf(m.State).Keys.DBs[0].Get([]byte("z")).Rev }
+	rev := func() uint64 { return fsmtest.StoreOf(m.State).Keys.DBs.At(0).Get([]byte("z")).Rev }
 	before := rev()
 	for _, words := range [][]string{
 		{"ZADD", "z", "1", "a"}, {"ZADD", "z", "NX", "5", "a"}, {"ZADD", "z", "XX", "5", "c"},

@@ -18,6 +18,7 @@ const (
 // A Conn is a client's connection.
 type Conn interface {
 	User() string
+	DB() int
 	Flush() error     // sends the replies so far
 	ClientLeft() bool // the client has closed its end
 	Ending() bool     // the node is about to close it

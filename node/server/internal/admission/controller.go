@@ -21,16 +21,13 @@ const (
 	stopPops   = 0.75 // the rest is for the jobs that are running
 )
 
-const popInterval = time.Second
-
 // Config is what a Controller needs. All fields are required.
 type Config struct {
 	Backend    backend.Backend
 	Settings   func() *fsm.Settings
-	Reserve    func() fsm.Reserve
+	Hold       func() fsm.Hold
 	NearlyFull func() bool // the next writes may be refused
 	Paused     func() bool // no write may go into the log
-	Users      string      // worker-users, unless the setting is set
 	Log        *slog.Logger
 }
 
@@ -38,8 +35,6 @@ type Config struct {
 type Controller struct {
 	Config
 	hosts    *hosts
-	grants   grants
-	batches  batches
 	orphans  orphans
 	shared   recentHosts // see SharedHosts
 	unlisted recentHosts // see UnlistedHosts
@@ -47,13 +42,13 @@ type Controller struct {
 	users    atomic.Pointer[workerUsers]
 
 	mu     sync.Mutex
-	popped time.Time            // when the last job was let through beyond slowPops
+	pools  map[int]*pool        // by database
 	logged map[string]time.Time // by message
 }
 
 // New returns a controller. Call Run.
 func New(cfg Config) *Controller {
-	return &Controller{Config: cfg, hosts: newHosts(cfg.Backend, cfg.Settings), logged: map[string]time.Time{}}
+	return &Controller{Config: cfg, hosts: newHosts(cfg.Backend, cfg.Settings), pools: map[int]*pool{}, logged: map[string]time.Time{}}
 }
 
 // Run keeps the cluster's record of workers' hosts up to date, and forgets what is old, until ctx ends.
@@ -71,9 +66,7 @@ func (c *Controller) Run(ctx context.Context) {
 		c.hosts.record(ctx)
 		c.shared.forget()
 		c.unlisted.forget()
-		if !c.Scarce() {
-			c.grants.reset()
-		}
+		c.resetGrants()
 	}
 }
 
@@ -84,7 +77,10 @@ func (c *Controller) SetDiskFull(full bool) { c.diskFull.Store(full) }
 func (c *Controller) Scarce() bool { return c.diskFull.Load() || c.NearlyFull() }
 
 // limits reports whether a producer's next job might be refused.
-func (c *Controller) limits() bool { return c.Settings().QueueLimits() != nil || c.Scarce() }
+func (c *Controller) limits() bool {
+	settings := c.Settings()
+	return settings.QueueLimits() != nil || settings.Quotas() != nil || c.Scarce()
+}
 
 // HasWorker reports whether an IP address has taken a job lately, at any node.
 func (c *Controller) HasWorker(host string) bool { return c.hosts.has(host) }
@@ -116,10 +112,7 @@ func (c *Controller) workerUsers() []string {
 	if u := c.users.Load(); u != nil && u.of == settings {
 		return u.names
 	}
-	text, set := settings.Get(fsm.WorkerUsers)
-	if !set {
-		text = c.Users
-	}
+	text, _ := settings.Get(fsm.WorkerUsers)
 	names := strings.Fields(text)
 	if old := c.users.Swap(&workerUsers{settings, names}); old != nil && !slices.Equal(old.names, names) {
 		c.unlisted.clear()
@@ -127,28 +120,8 @@ func (c *Controller) workerUsers() []string {
 	return names
 }
 
-// HoldsJobs reports whether pops have to wait, because little of the reserve is left for what their jobs store.
-func (c *Controller) HoldsJobs() bool { return c.Reserve().Used >= slowPops }
-
-// AdmitsPop reports whether a worker may take a job now. Ready reports whether it would find one, so that workers of
-// empty queues use up no turns.
-func (c *Controller) AdmitsPop(ready func() bool) bool {
-	used := c.Reserve().Used
-	if used < slowPops {
-		return true
-	}
-	c.warn("workers wait, because the cluster is full and has little space for what their jobs store; delete results or finished jobs, or add memory or disk space")
-	if used >= stopPops || !ready() {
-		return false
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if time.Since(c.popped) < popInterval {
-		return false
-	}
-	c.popped = time.Now()
-	return true
-}
+// HoldsJobs reports whether pops have to wait in all databases.
+func (c *Controller) HoldsJobs() bool { return HoldsJobs(c.Hold().Reserve) }
 
 // warn logs a message at most once a minute.
 func (c *Controller) warn(message string, attrs ...any) {

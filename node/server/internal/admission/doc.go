@@ -1,4 +1,4 @@
-// Package admission decides who may add to a cluster that is full, or to a queue at its limit.
+// Package admission decides who may add to a cluster or a database that is full, or to a queue at its limit.
 //
 // A retry has the same bytes as a new job, so only the sender tells them apart. A node has one [Controller], each
 // connection has a [Client] with a [Role], and each group of writes has a [Ticket]. The decision goes into the log as

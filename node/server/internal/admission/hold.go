@@ -34,7 +34,7 @@ func (c *Client) hold(t *Ticket, role Role, r Request, refusal fsm.Refusal) erro
 		return c.awaitSpace(t, r, jobs > 0 || r.mayTake)
 	case a.worker:
 		return nil
-	case jobs == 0 && !a.reserve && mayStore(role, r, c.c.Reserve()):
+	case jobs == 0 && !a.reserve && mayStore(role, r, c.reserve()):
 		a.reserve = true
 		return nil
 	}
@@ -49,8 +49,8 @@ func (c *Client) delay(t *Ticket, r Request, jobs int) error {
 	retry := time.Now().Add(2*jobDelay + a.nextPause())
 	outlasts := jobs <= smallBatch // a client that sends its batch again may reach another node, which would add it too
 	return c.wait(t, r, outlasts, func() bool {
-		waited, fits := time.Since(a.since), jobs == 0 || c.c.Reserve().Queued < sharedJobs
-		a.worker = c.conn.Ending() || fits && waited >= jobDelay && (jobs <= smallBatch || c.c.batches.admits(c.host, waited, full))
+		waited, fits := time.Since(a.since), jobs == 0 || c.reserve().Queued < sharedJobs
+		a.worker = c.conn.Ending() || fits && waited >= jobDelay && (jobs <= smallBatch || c.pool().batches.admits(c.host, waited, full))
 		return a.worker || time.Now().After(retry)
 	})
 }
@@ -58,10 +58,10 @@ func (c *Client) delay(t *Ticket, r Request, jobs int) error {
 // awaitSpace is the wait of a worker at the end of the reserve. Only a job outlasts its client, since a late result could replace a newer one.
 func (c *Client) awaitSpace(t *Ticket, r Request, job bool) error {
 	c.RemindOfWait(t.Waited)
-	began, pause, used := time.Now(), t.first.nextPause(), c.c.Reserve().Used
+	began, pause, used := time.Now(), t.first.nextPause(), c.reserve().Used
 	return c.wait(t, r, job, func() bool {
 		waited := time.Since(began)
-		return waited >= pause || waited >= minPause && c.c.Reserve().Used < used
+		return waited >= pause || waited >= minPause && c.reserve().Used < used
 	})
 }
 
@@ -73,7 +73,7 @@ func (a *attempt) nextPause() time.Duration {
 // RemindOfWait logs now and then that a worker has waited long for space.
 func (c *Client) RemindOfWait(waited time.Duration) {
 	if waited >= maxPause {
-		c.c.warn("a worker's write waits for space; delete data, or add memory or disk space", "host", c.host, "waited", waited)
+		c.c.warn("a worker's write waits for space; delete data, raise the database's quota, or add memory or disk space", "host", c.host, "db", c.conn.DB(), "waited", waited)
 	}
 }
 

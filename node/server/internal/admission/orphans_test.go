@@ -24,6 +24,7 @@ func (newestBackend) Level() uint64 { return fsm.NewestLevel }
 type impatientConn struct{ leaves time.Time }
 
 func (impatientConn) User() string       { return "default" }
+func (impatientConn) DB() int            { return 0 }
 func (impatientConn) Flush() error       { return nil }
 func (impatientConn) Ending() bool       { return false }
 func (c impatientConn) ClientLeft() bool { return time.Now().After(c.leaves) }
@@ -41,12 +42,12 @@ func newFullCluster() *fullCluster {
 	f.Controller = New(Config{
 		Backend: newestBackend{}, Settings: func() *fsm.Settings { return settings }, Log: slog.New(slog.DiscardHandler),
 		NearlyFull: func() bool { return true }, Paused: func() bool { return false },
-		Reserve: func() fsm.Reserve {
+		Hold: func() fsm.Hold {
 			r := fsm.Reserve{Size: 1, Refusal: resp.Err("OOM")}
 			if f.jammed.Load() {
 				r.Queued = sharedJobs
 			}
-			return r
+			return fsm.Hold{Reserve: r}
 		},
 	})
 	f.hosts.enter("host")

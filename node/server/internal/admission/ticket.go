@@ -57,7 +57,7 @@ func (c *Client) Admit(t *Ticket, g *fsm.Group, first func() Request) (v Verdict
 	level := c.c.Backend.Level()
 	holds := fsm.FeaturePermits.On(level)
 	t.first.worker = t.first.worker || c.isWorker()
-	if t.single || !t.first.worker && (c.c.Scarce() || !holds && c.c.limits()) {
+	if t.single || !t.first.worker && (c.Scarce() || !holds && c.c.limits()) {
 		v, err = c.decide(t, first())
 	}
 	g.Worker, g.Reserve, g.Holds = t.first.worker, t.first.reserve, !t.final
@@ -85,7 +85,7 @@ func (c *Client) AdmitPop(g *fsm.Group) {
 func (c *Client) decide(t *Ticket, r Request) (Verdict, error) {
 	a, role := &t.first, c.Role()
 	if !a.refused() && !a.worker && !a.reserve {
-		reserve := c.c.Reserve()
+		reserve := c.reserve()
 		a.refusal = c.foresee(role, r, reserve)
 		a.reserve = !a.refused() && reserve.Size > 0 && mayStore(role, r, reserve)
 	}
@@ -161,7 +161,7 @@ func (c *Client) excuse(a *attempt, r Request, refusal fsm.Refusal) bool {
 		return a.worker
 	}
 	bytes := cmp.Or(refusal.Bytes, int64(r.bytes))
-	if a.reserve || r.produces || c.granted+bytes > connectionGrant || !c.c.grants.take(c.host, bytes) {
+	if a.reserve || r.produces || c.granted+bytes > connectionGrant || !c.pool().grants.take(c.host, bytes, c.reserve()) {
 		return false
 	}
 	c.granted += bytes

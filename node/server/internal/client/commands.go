@@ -8,8 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/trivetdb/trivet/fsm"
-	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/server/internal/reply"
 	"github.com/trivetdb/trivet/resp"
@@ -41,7 +39,6 @@ func Commands() map[string]Func {
 		"QUIT":            quit,
 		"READONLY":        readOnly,
 		"READWRITE":       readWrite,
-		"SELECT":          selectDB,
 		"TIME":            timeNow,
 	}
 }
@@ -193,18 +190,6 @@ func timeNow(*Conn, [][]byte) resp.Value {
 	return resp.Strs(strconv.FormatInt(now/1e6, 10), strconv.FormatInt(now%1e6, 10))
 }
 
-func selectDB(c *Conn, args [][]byte) resp.Value {
-	db, ok := num.Parse(args[1])
-	switch {
-	case !ok || db != int64(int32(db)):
-		return reply.NotInteger
-	case db < 0 || db >= fsm.Databases:
-		return errDBIndex
-	}
-	c.Set(func(who *Identity) { who.DB = int(db) })
-	return resp.OK
-}
-
 // readOnly has the client read what this node knows. In Redis Cluster READONLY also accepts
 // that replicas may be behind.
 func readOnly(c *Conn, _ [][]byte) resp.Value {
@@ -239,7 +224,6 @@ func validName(name []byte) bool {
 }
 
 var (
-	errDBIndex       = resp.Err("ERR DB index is out of range")
 	errClientName    = resp.Err("ERR Client names cannot contain spaces, newlines or special characters.")
 	errNoSuchClient  = resp.Err("ERR No such client")
 	errUnblockReason = resp.Err("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR")
@@ -250,3 +234,6 @@ var (
 func errLongName(what string) resp.Value {
 	return spec.ErrorID("too-long").Reply(what, MaxName)
 }
+
+// ErrDBIndex is the reply to the number of a database that does not exist.
+var ErrDBIndex = resp.Err("ERR DB index is out of range")

@@ -119,7 +119,7 @@ func (r *Registry) filterBy(name string, arg []byte, not bool) (filter, resp.Val
 		return equal(func(c *Conn) string { return c.Identity().libVer })
 	case "DB":
 		if !isNumber(arg) {
-			return nil, errDBIndex
+			return nil, ErrDBIndex
 		}
 		return equal(func(c *Conn) string { return strconv.Itoa(c.Identity().DB) })
 	case "FLAGS":

@@ -25,9 +25,10 @@ import (
 
 // The defaults are Redis's, except for MaxReplies: there Redis has no limit.
 const (
-	DefaultACLMaxLen = 128
-	MaxMessages      = 32 << 20                       // unread bytes of a subscriber or monitor
-	MaxReplies       = fsm.MaxReply + netio.MaxUnread // of others: the largest reply behind those that may wait
+	DefaultACLMaxLen  = 128
+	DefaultMaxClients = 10000
+	MaxMessages       = 32 << 20                       // unread bytes of a subscriber or monitor
+	MaxReplies        = fsm.MaxReply + netio.MaxUnread // of others: the largest reply behind those that may wait
 )
 
 // Parameters are the cluster's settings, and the node's own values where there is none.
@@ -36,15 +37,12 @@ type Parameters struct {
 	Backend  backend.Backend
 	Users    func() *acl.Users
 
-	MaxClients   int
 	ClientMemory int64
 	RedisAddr    string
-	Unprotected  bool
-	WorkerUsers  string
 }
 
 // A parameter is one that CONFIG GET shows. If package fsm can parse its value, it is a
-// setting of the cluster: CONFIG SET sends it through the log, and it overrides the flags
+// setting of the cluster: CONFIG SET sends it through the log, and it overrides the configuration
 // of all nodes until it is set to "default". The others are there because Redis's tools ask
 // for them; their values are true of this node, too.
 //
@@ -56,7 +54,9 @@ var parameters = map[string]parameter{
 	"appendfsync":                constant("always"),
 	"appendonly":                 constant("yes"),
 	"client-output-buffer-limit": constant(fsm.BufferLimits(MaxReplies, MaxMessages)),
-	"databases":                  constant(strconv.Itoa(fsm.Databases)),
+	fsm.DatabaseCount:            constant(strconv.Itoa(fsm.FirstDatabases)),
+	fsm.DatabaseMemory:           constant(""),
+	fsm.DatabasePolicy:           constant(""),
 	"hash-max-listpack-entries":  constant("512"),
 	"hash-max-listpack-value":    constant("64"),
 	"hash-max-ziplist-entries":   constant("512"),
@@ -64,15 +64,15 @@ var parameters = map[string]parameter{
 	"latency-monitor-threshold":  constant("0"),
 	"list-max-listpack-size":     constant("-2"),
 	"list-max-ziplist-size":      constant("-2"),
-	"maxclients":                 func(p *Parameters) string { return strconv.Itoa(p.MaxClients) },
-	"maxmemory":                  func(p *Parameters) string { return strconv.FormatUint(p.Settings.Load().MaxMemory(), 10) },
+	"maxclients":                 constant(strconv.Itoa(DefaultMaxClients)),
+	"maxmemory":                  constant("0"),
 	"maxmemory-clients":          func(p *Parameters) string { return strconv.FormatInt(p.ClientMemory, 10) },
 	"maxmemory-policy":           constant("noeviction"),
 	"notify-keyspace-events":     constant(""),
 	"port":                       func(p *Parameters) string { return backend.PortOf(p.RedisAddr) },
 	"proto-max-bulk-len":         constant(strconv.Itoa(resp.DefaultLimits.Bulk)),
-	"protected-mode":             func(p *Parameters) string { return yesOrNo(!p.Unprotected) },
-	fsm.QueueLimits:              func(p *Parameters) string { return fsm.FormatQueueLimits(p.Settings.Load().QueueLimits()) },
+	"protected-mode":             constant("yes"),
+	fsm.QueueLimits:              constant(""),
 	"requirepass":                hiddenPassword,
 	"save":                       constant(""),
 	fsm.SentinelName:             constant(""),
@@ -89,7 +89,7 @@ var parameters = map[string]parameter{
 	"timeout":                    constant("0"),
 	"undelivered-pops":           constant("return"),
 	"work-limit":                 constant(strconv.Itoa(fsm.DefaultWorkLimit)),
-	fsm.WorkerUsers:              func(p *Parameters) string { return p.WorkerUsers },
+	fsm.WorkerUsers:              constant(""),
 	"work-memory":                constant("0"),
 	"zset-max-listpack-entries":  constant("128"),
 	"zset-max-listpack-value":    constant("64"),
@@ -105,21 +105,34 @@ func hiddenPassword(p *Parameters) string {
 	return ""
 }
 
-func yesOrNo(yes bool) string {
-	if yes {
-		return "yes"
-	}
-	return "no"
-}
-
 func constant(value string) parameter { return func(*Parameters) string { return value } }
 
 // Value returns the value that applies now.
 func (p *Parameters) Value(name string) string {
-	if value, ok := p.Settings.Load().Get(name); ok && name != fsm.QueueLimits { // which adds to its flag
+	settings := p.Settings.Load()
+	if name == fsm.QueueLimits { // CONFIG SET adds to the configured ones
+		return fsm.FormatQueueLimits(settings.QueueLimits())
+	}
+	if value, ok := settings.Get(name); ok {
 		return value
 	}
 	return parameters[name](p)
+}
+
+// Default returns the value of a setting that nothing has given one, or "" if that depends on the node.
+func Default(name string) string {
+	if name == "maxmemory-clients" {
+		return ""
+	}
+	return parameters[name](nil)
+}
+
+// Parse returns the canonical form of a value that is to replace the present one, of which it may keep parts.
+func Parse(name, present, text string) (string, error) {
+	if name == "client-output-buffer-limit" && text != fsm.Unset && len(strings.Fields(text)) > 0 {
+		text = present + " " + text // classes that are not named keep their limits
+	}
+	return fsm.ParseSetting(name, fsm.AmendsDatabases(name, present, text))
 }
 
 // Get answers CONFIG GET.
@@ -159,13 +172,10 @@ func (p *Parameters) Changes(ctx context.Context, pairs [][]byte) ([][]byte, res
 	}
 	changes := [][]byte{nil}
 	for i := 0; i < len(pairs); i += 2 {
-		name, text := strings.ToLower(string(pairs[i])), string(pairs[i+1])
-		if name == "client-output-buffer-limit" && text != fsm.Unset && len(strings.Fields(text)) > 0 {
-			text = p.Value(name) + " " + text // classes that are not named keep their limits
-		}
-		value, err := fsm.ParseSetting(name, text)
-		if err == nil && name == fsm.WorkerUsers {
-			err = p.checkUsers(value)
+		name := strings.ToLower(string(pairs[i]))
+		value, err := Parse(name, p.Value(name), string(pairs[i+1]))
+		if err == nil {
+			err = p.check(name, value)
 		}
 		switch {
 		case err == nil && !backend.Reached(ctx, p.Backend, fsm.SettingLevel(name, value)):
@@ -191,8 +201,6 @@ func settable(pairs [][]byte) resp.Value {
 			return errConfigSet(pairs[i], "passwords are not part of the configuration: give each node the flag --password")
 		case parameters[name] == nil:
 			return errConfigUnknown(pairs[i])
-		case name == "databases":
-			return errConfigSet(pairs[i], "can't set immutable config")
 		case seen[name]:
 			return errConfigSet(pairs[i], "duplicate parameter")
 		}
@@ -207,6 +215,20 @@ func errConfigUnknown(name []byte) resp.Value {
 
 func errConfigSet(name []byte, reason string) resp.Value {
 	return resp.Err(fmt.Sprintf("ERR CONFIG SET failed (possibly related to argument '%s') - %s", reply.Shown(name, reply.MaxShown), reason))
+}
+
+// check returns why the cluster, as it is, cannot have a value that is well formed.
+func (p *Parameters) check(name, value string) error {
+	switch name {
+	case fsm.WorkerUsers:
+		return p.checkUsers(value)
+	case fsm.DatabaseCount:
+		present := p.Settings.Load().Databases()
+		if n, _ := strconv.Atoi(value); max(n, fsm.FirstDatabases) < present {
+			return fmt.Errorf("the cluster has %d databases, and cannot go back to fewer; unused ones cost nothing", present)
+		}
+	}
+	return nil
 }
 
 // checkUsers refuses a misspelled worker, who would count as a producer.

@@ -37,6 +37,7 @@ var sections = []section{
 	{"latencystats", true, writeLatencyStats},
 	{"cluster", false, writeCluster},
 	{"keyspace", false, writeKeyspace},
+	{"databases", false, writeDatabases},
 	{"raft", false, writeRaft},
 }
 
@@ -212,9 +213,17 @@ func writeErrorStats(r *report) {
 func writeCluster(r *report) { r.line("cluster_enabled", truth(r.Redirect)) }
 
 func writeKeyspace(r *report) {
-	for _, db := range slices.Sorted(maps.Keys(r.status.Keys)) {
-		n := r.status.Keys[db]
-		r.line(fmt.Sprintf("db%d", db), fmt.Sprintf("keys=%d,expires=%d,avg_ttl=0,subexpiry=%d", n[0], n[1], r.status.ExpiringHashes[db]))
+	for _, d := range r.status.Databases {
+		if d.Keys > 0 {
+			r.line(fmt.Sprintf("db%d", d.DB), fmt.Sprintf("keys=%d,expires=%d,avg_ttl=0,subexpiry=%d", d.Keys, d.Expiring, d.ExpiringHashes))
+		}
+	}
+}
+
+func writeDatabases(r *report) {
+	for _, d := range r.status.Databases {
+		r.line(fmt.Sprintf("database_%d", d.DB),
+			fmt.Sprintf("keys=%d,bytes=%d,maxmemory=%d,policy=%s,evicted_keys=%d,full=%d", d.Keys, d.Bytes, d.MaxBytes, d.Policy, d.EvictedKeys, truth(d.Full)))
 	}
 }
 
