@@ -82,7 +82,7 @@ func TestUsage(t *testing.T) {
 		{"serve extra", `unexpected argument "extra"`},
 		{"serve --max-clients many", `"many"`},
 		{"serve --log-level loud --bootstrap-expect 1", `log-level "loud"`},
-		{"serve --bootstrap-expect 1 --queue-metrics 16/jobs", `queue-metrics "16/jobs"`},
+		{"serve --bootstrap-expect 1 --queue-metrics 256/jobs", `queue-metrics "256/jobs"`},
 		{"demo --on-follower maybe", `on-follower "maybe"`},
 		{"members frobnicate", `unknown command "frobnicate"`},
 		{"members remove", "accepts 1 arg(s), received 0"},
