@@ -62,7 +62,7 @@ func TestTeamsShareACluster(t *testing.T) {
 				t.Errorf("INFO lacks %q:\n%s", want, info)
 			}
 		}
-		if got := follower.problems(backend.CheckDatabases); len(got) != 1 || !strings.Contains(got[0], "database 1 has reached its quota") {
+		if got := follower.problems(backend.CheckProducers); len(got) != 1 || !strings.Contains(got[0], "database 1 has reached its quota") {
 			t.Errorf("the problems are %q", got)
 		}
 		follower.must("CONFIG", "SET", "db-maxmemory", "+ 1=1mb")

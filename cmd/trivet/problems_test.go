@@ -161,3 +161,19 @@ func TestSharedMachineIsReported(t *testing.T) {
 	reports(t, c, 0, "!"+text, "doctor")
 	leaderShows(t, c, "trivet_voters_sharing_machine 0")
 }
+
+func TestQuotasAreReported(t *testing.T) {
+	t.Parallel()
+	c := cluster.Steady(t, 1)
+	c.Settled()
+	mustDo(t, c, "CONFIG", "SET", "db-maxmemory", "0=10000 3=1mb")
+	mustDo(t, c, "LPUSH", "mail", strings.Repeat("x", 8500))
+	reports(t, c, 0, "8.5 KiB in database 0", "status")
+	reports(t, c, 0, "database 0 uses 86 % of its quota", "doctor")
+	mustDo(t, c, "LPUSH", "mail", strings.Repeat("x", 1400))
+	reports(t, c, 1, "database 0 has reached its quota", "status")
+	reports(t, c, 1, "101%", "status", "--usage")
+	reports(t, c, 0, "database 0 has reached its quota", "status", "--safe-to-stop")
+	leaderShows(t, c, `trivet_database_full{db="0"} 1`)
+	leaderShows(t, c, `trivet_database_evicts{db="3"} 0`)
+}

@@ -43,7 +43,9 @@ heartbeat-timeout: soon
 	}
 	contains(t, errs, `redis "nowhere"`, file+`:2: there is no setting "on-folower"; did you mean on-follower?`, `max-clients "many"`, `join "a:b:c"`,
 		file+":5: name: use one value", file+":6: kubernetes-labels: ", `log-level "loud"`, file+":8: heartbeat-timeout: ")
-	for text, want := range map[string]string{"a: b: c": "yaml: ", "name: a\nname: b": "already defined"} {
+	for text, want := range map[string]string{"a: b: c": "yaml: ", "name: a\nname: b": "already defined",
+		"max-memory: 1gb\nmaxmemory: 2gb": "max-memory is also set in line 1", "db-maxmemory-policy: 2=allkeys-lru": "volatile-lrm or allkeys-lrm",
+		"db-maxmemory: 2=8mb,3=1gb": "spaces separate databases", "databases: 300": "between 16 and 256"} {
 		_, errs, status := cluster.Run(t, "serve", "--config", writeFile(t, "trivet.yaml", text))
 		if status != 2 || !strings.Contains(errs, want) {
 			t.Errorf("%q: exit status %d: %s", text, status, errs)
@@ -101,15 +103,19 @@ join:
 bootstrap-expect: 1
 max-clients: 17
 max-client-memory: 201mb
+maxmemory: 1gb
+timeout: 3600
+slowlog_max_len: 5
 password: secret
 log-level: error
 `)
 	t.Setenv("TRIVET_CONFIG", file)
 	t.Setenv("TRIVET_MAX_CLIENTS", "18")
+	t.Setenv("TRIVET_TIMEOUT", "30s") // is for other commands
 	t.Setenv("TRIVET_MAX_CLIENT_MEMORY", "202mb")
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
-	go func() { ended <- run(ctx, []string{"serve", "--max-client-memory", "203mb"}, io.Discard) }()
+	go func() { ended <- run(ctx, []string{"serve", "--maxmemory-clients", "203mb"}, io.Discard) }()
 	defer func() {
 		stop()
 		if err := <-ended; err != nil {
@@ -125,7 +131,7 @@ log-level: error
 	contains(t, out.String(), "from-file  leader")
 	c := admin.Dialer{Password: "secret"}.Open(n.Redis)
 	defer c.Close()
-	for name, want := range map[string]string{"maxclients": "18", "maxmemory-clients": "212860928"} {
+	for name, want := range map[string]string{"maxclients": "18", "maxmemory-clients": "212860928", "timeout": "3600", "slowlog-max-len": "5"} {
 		if got := c.ConfigGet(t.Context(), name).Val()[name]; got != want {
 			t.Errorf("%s is %s, not %s", name, got, want)
 		}

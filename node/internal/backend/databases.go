@@ -31,10 +31,10 @@ func (d *Database) problems() []Problem {
 	raise := fmt.Sprintf(`or raise its quota with CONFIG SET db-maxmemory "+ %d=SIZE"`, d.DB)
 	switch {
 	case d.JobsHeld:
-		return []Problem{{CheckDatabases, true, fmt.Sprintf("database %d is beyond its quota, and its workers wait for space for their results and subtasks", d.DB),
+		return []Problem{{CheckWorkers, true, fmt.Sprintf("database %d is beyond its quota, and its workers wait for space for their results and subtasks", d.DB),
 			"delete results or unwanted jobs there, " + raise}}
 	case d.Full:
-		return []Problem{{CheckDatabases, true, fmt.Sprintf("database %d has reached its quota, so its producers are slowed or refused", d.DB),
+		return []Problem{{CheckProducers, true, fmt.Sprintf("database %d has reached its quota, so its producers are slowed or refused", d.DB),
 			"drain its queues, delete keys, " + raise}}
 	case d.MaxBytes == 0 && d.Evicts():
 		return []Problem{{CheckDatabases, false, fmt.Sprintf("database %d has the policy %s but no quota, so it evicts nothing", d.DB, d.Policy),

@@ -22,18 +22,18 @@ var (
 	// number matches a setting such as 12. In a pair such as mail=5, the name is the user's.
 	number = regexp.MustCompile(`^-?[0-9.]*$`)
 
-	settingTexts = strings.Fields(`appendfsync appendonly client-output-buffer-limit maxmemory-policy notify-keyspace-events protected-mode`)
-	statusTexts  = strings.Fields(`addr check classic cluster http id ignored_primary leader_id leader_redis machine peer previous_id primary
+	settingTexts = strings.Fields(`appendfsync appendonly client-output-buffer-limit db-maxmemory db-maxmemory-policy maxmemory-policy notify-keyspace-events protected-mode`)
+	statusTexts  = strings.Fields(`addr check classic cluster http id ignored_primary leader_id leader_redis machine overridden_settings peer policy previous_id primary
 		redis refused role state strangers version`)
 	// nodeNames are the objects of the status whose name is a node's.
 	nodeNames = []string{"node", "members"}
 	infoTexts = regexp.MustCompile(`^(role|os|executable|monotonic_clock|multiplexing_api|process_supervised|paused_actions|heap_pressure|` +
 		`maxmemory_policy|mem_allocator|redis_(mode|git_sha1)|master_(host|failover_state)|link_(primary|state)|raft_role|node_name|voter|` +
-		`\w+_(version|status|id|replid2?)|(listener|member|slave)\d+)$`)
+		`\w+_(version|status|id|replid2?)|(listener|member|slave|database_)\d+)$`)
 	labelTexts = strings.Fields(`certificate command db file le peer_id quantile reason result rpcType version`)
 	checkTexts = []string{
-		"archive", "backup", "certificates", "clock", "configured files", "disk", "disks", "level", "log sync", "machines", "members", "memory",
-		"metrics", "open files", "password", "peer port", "pinned memory", "processor", "replicas", "requests", "round trip", "snapshots",
+		"archive", "backup", "certificates", "clock", "configured files", "databases", "disk", "disks", "level", "log sync", "machines", "members", "memory",
+		"metrics", "open files", "password", "peer port", "pinned memory", "processor", "replicas", "requests", "round trip", "settings", "snapshots",
 		"versions", "voters", "network",
 	}
 
