@@ -82,6 +82,14 @@ need_reference() {
 	export REDIS_SERVER=$redis/bin/redis-server
 }
 
+# need_valkey sets VALKEY_SERVER to the Valkey whose rules about databases trivet is compared with, unless it is set.
+need_valkey() {
+	[ -z "${VALKEY_SERVER:-}" ] || return 0
+	local valkey=${XDG_CACHE_HOME:-$HOME/.cache}/trivet-valkey-9.1
+	need_conda "$valkey" valkey-server valkey-server=9.1 'VALKEY_SERVER to the path of Valkey 9.1'
+	export VALKEY_SERVER=$valkey/bin/valkey-server
+}
+
 # The released versions are built from the history, which a shallow clone lacks.
 need_history() { [ "$(git rev-parse --is-shallow-repository)" = false ] || git fetch --unshallow --tags; }
 

@@ -13,6 +13,12 @@ import (
 // FeatureOwnUsers lets a cluster keep its users when it loads data.
 var FeatureOwnUsers = level.OwnUsers
 
+// FeatureUserDatabases lets rules confine a user to some databases.
+var FeatureUserDatabases = level.UserDatabases
+
+// Rules must be able to name every database.
+const _ = uint(acl.MaxDatabases - Databases)
+
 const protectedMode = "protected-mode"
 
 // Access is the part of a state that says who can log in.

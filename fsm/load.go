@@ -162,6 +162,7 @@ func decodeParts(tx *Tx, space keyspace.Space, how []byte) (_ *State, fail resp.
 		tx.Fault = fmt.Errorf("a state that was restored: %w", err)
 		return nil, resp.Nil
 	case !tx.Has(level.NewerValues) && from.holds((*keyspace.Object).HasNewerValue),
+		!tx.Has(level.UserDatabases) && from.store.Users.AnyConfined(),
 		!tx.Has(level.NewestValues) && (from.store.Functions.Len(true) > 0 || from.holds(isExtendedStream)):
 		return nil, errLoadLevel
 	case tx.Has(level.KeptLibraries) && !overKeys(tx, how) && !from.store.Functions.Covers(&s.Functions):

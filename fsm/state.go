@@ -41,6 +41,9 @@ func (s *State) Now() int64 { return s.store.Now }
 // removed yet.
 func (s *State) Len(db int) int { return s.store.Keys.DBs[db].Len() }
 
+// InUse reports whether a database has keys, or jobs that are leased or delayed.
+func (s *State) InUse(db int) bool { return s.Len(db) > 0 || s.Len(keyspace.JobsDB+db) > 0 }
+
 // Expiring returns the number of keys of a database that have a deadline.
 func (s *State) Expiring(db int) int { return s.store.Keys.DBs[db].Expiring() }
 

@@ -259,6 +259,20 @@ func (r stateReader) search(db, cursor int, found func(key, kind string)) (next 
 
 var errReaderStopping = errors.New("the node is stopping")
 
+// keyspace answers INFO with that section. Unlike the one that clients get, it has databases with nothing but leased
+// or delayed jobs.
+func (r stateReader) keyspace() resp.Value {
+	var text []byte
+	r.replica.View(func(s *fsm.State) {
+		for db := range fsm.Databases {
+			if s.InUse(db) {
+				text = fmt.Appendf(text, "db%d:keys=%d\r\n", db, s.Len(db))
+			}
+		}
+	})
+	return resp.Str(string(text))
+}
+
 // open returns a connection to this node's state.
 func (r stateReader) open() queues.Do {
 	db := 0
@@ -273,9 +287,14 @@ func (r stateReader) open() queues.Do {
 		now := r.replica.LogTime()
 		switch {
 		case words[0] == "SELECT":
-			var err error
-			db, err = strconv.Atoi(words[1])
-			return resp.OK, err
+			n, err := strconv.Atoi(words[1])
+			if err != nil || n < 0 || n >= fsm.Databases {
+				return resp.Err("ERR DB index is out of range"), nil
+			}
+			db = n
+			return resp.OK, nil
+		case words[0] == "INFO":
+			return r.keyspace(), nil
 		case words[0] == "QUEUE" && words[1] == "LIST":
 			return r.catalog.Answer(ctx, words[2:], nil)
 		case words[0] == "QUEUE" && words[1] == "INFO":

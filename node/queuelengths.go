@@ -20,14 +20,14 @@ type queueLengths struct {
 	replica *replica.Replica
 	log     *slog.Logger
 	keys    []queueKey
-	allowed func(command []string) bool // nil allows all
+	allowed func(db int, command []string) bool // nil allows all
 
 	mu      sync.Mutex
 	certain map[queueKey]bool // the flag names its database, or it was seen there
 	logged  map[queueKey]bool
 }
 
-func newQueueLengths(c *Config, r *replica.Replica, allowed func(command []string) bool) *queueLengths {
+func newQueueLengths(c *Config, r *replica.Replica, allowed func(db int, command []string) bool) *queueLengths {
 	q := &queueLengths{replica: r, log: c.Log, allowed: allowed, certain: map[queueKey]bool{}, logged: map[queueKey]bool{}}
 	for _, text := range c.QueueMetrics {
 		k, _ := parseQueueKey(text) // the configuration is valid
@@ -55,7 +55,7 @@ func (q *queueLengths) Collect(ch chan<- prometheus.Metric) {
 				q.certain[k] = true
 			}
 			for db := 1; db < fsm.Databases && !q.certain[k]; db++ {
-				if other := (queueKey{db, k.key}); length(s, other) > 0 && q.visible(other) {
+				if other := (queueKey{db, k.key}); s.Len(db) > 0 && length(s, other) > 0 && q.visible(other) {
 					misplaced[k] = db
 				}
 			}
@@ -77,6 +77,6 @@ func (q *queueLengths) visible(k queueKey) bool {
 	if q.allowed == nil {
 		return true
 	}
-	measures := func(command string) bool { return q.allowed([]string{command, k.key}) }
-	return (k.db == 0 || q.allowed([]string{"SELECT", strconv.Itoa(k.db)})) && slices.ContainsFunc(lengths, measures)
+	measures := func(command string) bool { return q.allowed(k.db, []string{command, k.key}) }
+	return (k.db == 0 || q.allowed(0, []string{"SELECT", strconv.Itoa(k.db)})) && slices.ContainsFunc(lengths, measures)
 }

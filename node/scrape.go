@@ -89,7 +89,7 @@ func (s *scrapes) queuesOf(user string, state stateReader) *prometheus.Registry 
 		s.restricted = map[string]*prometheus.Registry{}
 	}
 	r := prometheus.NewRegistry()
-	allowed := func(command []string) bool { return state.front.Refusals(user, [][]string{command})[0] == "" }
+	allowed := state.front.Allows(user)
 	register := func(c prometheus.Collector) {
 		r.MustRegister(&cachedCollector{log: s.cfg.Log, Collector: c, replica: state.replica})
 	}

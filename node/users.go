@@ -40,6 +40,7 @@ type userSync struct {
 
 	valid   atomic.Pointer[usersFile] // the last contents that were accepted
 	applied atomic.Bool               // the file has been applied since the start
+	early   atomic.Pointer[error]     // why some of its lines wait for a higher level; nil if none do
 	due     chan struct{}             // wakes run
 
 	mu         sync.Mutex // guards the next two, and orders the calls of SetPendingUsers
@@ -203,7 +204,40 @@ func (u *userSync) run(ctx context.Context) {
 
 // reload applies the file if it has changed, or is still pending.
 func (u *userSync) reload(ctx context.Context) error {
-	return cmp.Or(u.readFile(), u.applyPending(ctx))
+	return cmp.Or(u.readFile(), u.applyPending(ctx), u.resumeEarly())
+}
+
+// withoutEarly returns the lines that the cluster's level allows. The users of the others stay as they are. To keep
+// the whole file pending instead would stop all scripts, and the upgrade that brings the level.
+func (u *userSync) withoutEarly(ctx context.Context, lines []server.UserLine) []server.UserLine {
+	var errs []error
+	lines = slices.DeleteFunc(slices.Clone(lines), func(line server.UserLine) bool {
+		fail := u.front.TooEarly(ctx, line.Rules)
+		if fail.IsError() {
+			errs = append(errs, fmt.Errorf("the line of user %s is not applied yet: %s", line.Name, fail.Str))
+		}
+		return fail.IsError()
+	})
+	u.early.Store(nil)
+	if err := errors.Join(errs...); err != nil {
+		u.early.Store(&err)
+	}
+	return lines
+}
+
+// resumeEarly has the file applied again once the level allows all its lines. Until then it returns why not.
+func (u *userSync) resumeEarly() error {
+	switch why := u.early.Load(); {
+	case why == nil:
+		return nil
+	case !fsm.FeatureUserDatabases.On(u.replica.Level()):
+		return *why
+	}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.setPending()
+	task.Signal(u.due)
+	return nil
 }
 
 // readFile makes the file pending if it has changed and is valid. A change counts once two reads
@@ -293,7 +327,7 @@ func (u *userSync) apply(ctx context.Context, file *usersFile) error {
 	}
 	ctx = backend.WithActor(ctx, backend.Actor{Source: "users-file"})
 	change := u.defaultChange(file)
-	if err := u.set(ctx, file.lines, file.missing(change.names)); err != nil {
+	if err := u.set(ctx, u.withoutEarly(ctx, file.lines), file.missing(change.names)); err != nil {
 		return err
 	}
 	locked, err := u.changeDefault(ctx, change)

@@ -18,6 +18,8 @@ type Call struct {
 	Pattern    int   // the argument with a pattern of keys that the command reads; 0 for none
 	Channels   []int // arguments that are channels
 	Patterns   bool  // the channels are patterns, which must be in a rule literally
+	DB         int   // that is selected
+	Reach      *Reach
 }
 
 // A Key is an argument that is a key, and what the command does with it.
@@ -32,6 +34,7 @@ type Reason uint8
 // The reasons.
 const (
 	Allowed Reason = iota
+	DeniedDatabase
 	DeniedCommand
 	DeniedKey
 	DeniedAuth
@@ -43,7 +46,7 @@ const (
 
 // String returns the reason as ACL LOG shows it.
 func (r Reason) String() string {
-	return [...]string{"", "command", "key", "auth", "channel", "pattern"}[r]
+	return [...]string{"", "database", "command", "key", "auth", "channel", "pattern"}[r]
 }
 
 // Check returns whether the user may run a command. If not, it returns the reason and the argument
@@ -56,7 +59,6 @@ func (u *User) Check(c *Call) (why Reason, at int) {
 // CheckWithin is Check, and also returns the steps that it took, see package cost. It denies the
 // command once it has taken more than limit.
 func (u *User) CheckWithin(c *Call, limit int) (why Reason, at, steps int) {
-	why = DeniedCommand
 	m := matcher{limit: limit}
 	for i := range u.Selectors {
 		reason, arg := u.Selectors[i].check(c, &m)
@@ -87,8 +89,14 @@ func (m *matcher) match(pattern, s string) bool {
 
 func (s *Selector) check(c *Call, m *matcher) (Reason, int) {
 	m.steps += 1 + len(s.Commands)
+	if at, ok := s.Databases.allow(c); !ok {
+		return DeniedDatabase, at
+	}
 	if !c.Free && !s.allows(c) {
 		return DeniedCommand, 0
+	}
+	if !s.Databases.All() && c.Reach.Shared {
+		return DeniedDatabase, 0
 	}
 	for _, k := range c.Keys {
 		if !s.AllKeys && !s.hasKey(string(c.Args[k.At]), k.Access, m) {
@@ -147,6 +155,9 @@ func (s *Selector) HasChannel(name string, pattern bool) bool {
 }
 
 func (s *Selector) hasChannel(name string, pattern bool, m *matcher) bool {
+	if !pattern && !s.Databases.hasChannel(name) {
+		return false
+	}
 	return s.AllChannels || slices.ContainsFunc(s.Channels, func(p string) bool {
 		return p == name || !pattern && m.match(p, name)
 	})
@@ -162,13 +173,13 @@ func (u *User) HasChannel(name string, pattern bool) bool {
 type Refusal struct {
 	User   string
 	Reason Reason
-	Object string // a command, key or channel
+	Object string // a command, key, channel or database
 }
 
 // Refuse describes what Check has denied.
 func (u *User) Refuse(c *Call, why Reason, at int) Refusal {
 	object := c.Name
-	if why != DeniedCommand {
+	if at > 0 {
 		object = string(c.Args[at])
 	}
 	return Refusal{u.Name, why, object}

@@ -73,8 +73,17 @@ func (s *Selector) ChannelRules() string {
 	return strings.Join(rules, " ")
 }
 
-// line returns the selector as ACL LIST shows it.
-func (s *Selector) line() string {
+// DatabaseRules returns the rule about databases, as ACL GETUSER shows it.
+func (s *Selector) DatabaseRules() string {
+	if s.Databases == NoDatabases() {
+		return ""
+	}
+	return s.Databases.String()
+}
+
+// line returns the selector as ACL LIST shows it. Only the selectors of a confined user show their databases, so
+// that other users look as they do in Redis.
+func (s *Selector) line(confined bool) string {
 	var rules []string
 	if keys := s.KeyRules(); keys != "" {
 		rules = append(rules, keys)
@@ -85,6 +94,9 @@ func (s *Selector) line() string {
 	if channels := s.ChannelRules(); channels != "" {
 		rules = append(rules, channels)
 	}
+	if confined {
+		rules = append(rules, s.Databases.String())
+	}
 	return strings.Join(append(rules, s.CommandRules()), " ")
 }
 
@@ -94,8 +106,9 @@ func (u *User) Line() string {
 	for _, hash := range u.Passwords {
 		line = append(line, "#"+hash)
 	}
+	confined := u.Confined()
 	for i := range u.Selectors {
-		if rules := u.Selectors[i].line(); i == 0 {
+		if rules := u.Selectors[i].line(confined); i == 0 {
 			line = append(line, rules)
 		} else {
 			line = append(line, "("+rules+")")
@@ -127,6 +140,9 @@ func (s *Selector) rules() []string {
 	var rules []string
 	for _, line := range []string{s.KeyRules(), s.ChannelRules()} {
 		rules = append(rules, words(line)...)
+	}
+	if !s.Databases.All() {
+		rules = append(rules, s.Databases.String())
 	}
 	return append(rules, s.commandRules()...)
 }

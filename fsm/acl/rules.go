@@ -23,6 +23,7 @@ const (
 	faultFirstArg fault = "Allowing first-arg of a subcommand is not supported"
 	faultHash     fault = "The password hash must be exactly 64 characters and contain only lowercase hexadecimal characters"
 	faultNoPass   fault = "The password you are trying to remove from the user does not exist"
+	faultDatabase fault = "The provided database ID is out of range"
 	faultKeys     fault = "Adding a pattern after the * pattern (or the 'allkeys' flag) is not valid and does not have any effect. Try 'resetkeys' to start with an empty list of patterns"
 	faultChannels fault = "Adding a pattern after the * pattern (or the 'allchannels' flag) is not valid and does not have any effect. Try 'resetchannels' to start with an empty list of channels"
 )
@@ -35,6 +36,21 @@ const Configured = "="
 // Edit returns the users with rules applied to one of them, who need not exist. The commands in the
 // rules must be in names, unless that is nil, for rules from the log. The error is Redis's text.
 func (s *Users) Edit(name string, rules []string, names Names) (changed *Users, err string) {
+	return s.edit(name, rules, grammar{names: names, databases: true})
+}
+
+// EditWithoutDatabases is Edit for a log whose level has no rules about databases. There they are syntax errors.
+func (s *Users) EditWithoutDatabases(name string, rules []string) (changed *Users, err string) {
+	return s.edit(name, rules, grammar{})
+}
+
+// A grammar says which rules are valid.
+type grammar struct {
+	names     Names // nil for any
+	databases bool
+}
+
+func (s *Users) edit(name string, rules []string, g grammar) (changed *Users, err string) {
 	if hasSpace(name) {
 		return nil, "Usernames can't contain spaces or null characters"
 	}
@@ -46,7 +62,7 @@ func (s *Users) Edit(name string, rules []string, names Names) (changed *Users, 
 	if old := s.Get(name); old != nil {
 		u = old.clone()
 	}
-	e := editor{User: u, names: names}
+	e := editor{User: u, grammar: g}
 	for _, rule := range rules {
 		if f := e.apply(rule); f != faultNone {
 			return nil, "Error in ACL SETUSER modifier '" + rule + "': " + string(f)
@@ -104,8 +120,8 @@ func (s *Users) EditWork(name string, rules [][]byte) int {
 // An editor applies rules to a user.
 type editor struct {
 	*User
-	names Names
-	base  string // hash of the password that the node was started with
+	grammar
+	base string // hash of the password that the node was started with
 }
 
 func (e *editor) apply(rule string) fault {
@@ -123,7 +139,7 @@ func (e *editor) apply(rule string) fault {
 		}
 		s := Selector{}
 		for _, part := range words(rule[1 : len(rule)-1]) {
-			if f := s.apply(part, e.names); f != faultNone {
+			if f := s.apply(part, e.grammar); f != faultNone {
 				return f
 			}
 		}
@@ -147,7 +163,7 @@ func (e *editor) apply(rule string) fault {
 		*e.User = *newUser(e.Name)
 		e.Payload = PayloadSanitized
 	default:
-		return e.Selectors[0].apply(rule, e.names)
+		return e.Selectors[0].apply(rule, e.grammar)
 	}
 	return faultNone
 }

@@ -5,8 +5,12 @@ import (
 	"strings"
 )
 
-// apply applies a rule about commands, keys or channels.
-func (s *Selector) apply(rule string, names Names) fault {
+// apply applies a rule about commands, keys, channels or databases.
+func (s *Selector) apply(rule string, g grammar) (f fault) {
+	if g.databases && isDatabaseRule(rule) {
+		s.Databases, f = parseDatabases(rule)
+		return f
+	}
 	switch strings.ToLower(rule) {
 	case "allcommands", "+@all":
 		s.AllCommands, s.Commands = true, nil
@@ -33,10 +37,10 @@ func (s *Selector) apply(rule string, names Names) fault {
 	case '&':
 		return s.addChannels(rule[1:])
 	case '+', '-':
-		if names != nil && namesAbsentCategory(rule) {
+		if g.names != nil && namesAbsentCategory(rule) {
 			return faultNone
 		}
-		return s.addCommands(rule[0] == '+', strings.ToLower(rule[1:]), names)
+		return s.addCommands(rule[0] == '+', strings.ToLower(rule[1:]), g.names)
 	}
 	return faultSyntax
 }

@@ -32,8 +32,8 @@ const (
 	PayloadTrusted
 )
 
-// A Selector is a set of permissions. A single selector must allow a command with all its keys and
-// channels.
+// A Selector is a set of permissions. A single selector must allow a command with all its keys,
+// channels and databases.
 type Selector struct {
 	AllKeys     bool
 	AllChannels bool
@@ -41,6 +41,7 @@ type Selector struct {
 	Keys        []KeyPattern
 	Channels    []string // patterns
 	Commands    []Rule   // the last one that matches decides
+	Databases   Databases
 }
 
 // An Access says what a command does with a key.
@@ -94,7 +95,7 @@ func (u *User) clone() *User {
 // Everything reports whether the user may do everything.
 func (u *User) Everything() bool {
 	s := &u.Selectors[0]
-	return s.AllKeys && s.AllChannels && s.AllCommands && len(s.Commands) == 0
+	return s.AllKeys && s.AllChannels && s.AllCommands && len(s.Commands) == 0 && s.Databases.All()
 }
 
 // Hash returns the hash of a password, which is all that is stored of it.

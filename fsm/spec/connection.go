@@ -20,7 +20,7 @@ var connectionRows = []Row{
 		Secrets: secretsFrom(1),
 		Usage:   "[username] password",
 		Summary: "Authenticate the connection."},
-	{Name: "SELECT", Arity: 2, Flags: forHelp | Fast, Group: Connection, Since: "1.0.0",
+	{Name: "SELECT", Arity: 2, Flags: forHelp | Fast, Reach: ofSelect, Group: Connection, Since: "1.0.0",
 		Usage:   "index",
 		Summary: "Change the database of the connection."},
 	{Name: "QUIT", Arity: -1, Flags: atTheDoor | Unqueued | Subscriber, Group: Connection, Since: "1.0.0",

@@ -58,6 +58,11 @@ var errorTexts = map[ErrorID]string{
 	"pop-returned":    "LOADING this node could not be reached for a while, and the elements have returned to their key: send the command again",
 	"simpledb-level":  "LOADING Some nodes of the cluster do not support simpledb's commands yet: finish the upgrade.",
 
+	// Users who are confined to some databases.
+	"database-denied":        "NOPERM No permissions to access database",
+	"script-database-denied": "ERR ACL failure in script: No permissions to access database",
+	"database-rules-level":   "ERR the rules db=, alldbs and resetdbs need cluster level …: upgrade all nodes, and remove --max-level",
+
 	// DUMP and RESTORE of keys.
 	"dump-classic":   "ERR Redis has no encoding for an array, a dictionary or a null of the classic protocol",
 	"dump-too-large": "ERR The value is too large once it is decompressed",

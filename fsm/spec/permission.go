@@ -14,11 +14,11 @@ func (r *Row) Permission() *Row {
 	return r
 }
 
-// CallOf describes a call for package acl. Categories are those of the command's
+// CallOf describes a call in a database for package acl. Categories are those of the command's
 // Permission; nil means ACLCategories.
-func (r *Row) CallOf(args [][]byte, categories []string) *acl.Call {
+func (r *Row) CallOf(db int, args [][]byte, categories []string) *acl.Call {
 	p := r.Permission()
-	call := &acl.Call{Name: strings.ToLower(p.Name), Free: p.Flags&NoAuth != 0, Categories: categories, Args: args}
+	call := &acl.Call{Name: strings.ToLower(p.Name), Free: p.Flags&NoAuth != 0, Categories: categories, Args: args, DB: db, Reach: p.reach()}
 	if categories == nil {
 		call.Categories = p.ACLCategories()
 	}

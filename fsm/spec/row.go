@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 )
 
@@ -44,6 +45,10 @@ type Row struct {
 	As         string   // the command whose permission it requires; "" for its own
 	Listens    Keys     // the positions of channels
 	Patterns   bool     // the channels are patterns
+
+	// Reach has the databases that a user needs for it. If it is nil, commands for administrators and changes of
+	// functions need all, and others that read or write data need the selected one.
+	Reach *acl.Reach
 
 	Secrets func(args [][]byte) []int // the positions of secrets, which no log may show; may be nil
 	Pops    bool                      // removes elements of a list or sorted set and replies with them; see fsm.Group.AddPop

@@ -20,6 +20,8 @@ type (
 	Run    = wire.Run
 	RunAll = wire.RunAll
 
+	Selection = wire.Selection
+
 	Queue       = model.Queue
 	State       = model.State
 	Limit       = model.Limit

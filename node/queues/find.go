@@ -35,7 +35,10 @@ func (f *Finder) Page(ctx context.Context, conn Conn, query ListQuery) (Listing,
 	if query.DB != nil { // a user who may not select it would get an empty list
 		c.DB = *query.DB
 	}
-	if err := c.SelectDB(); err != nil {
+	switch err := c.SelectDB(); {
+	case err != nil && !wire.Fatal(err) && !wire.Denied(err):
+		return Listing{}, message.Errorf(ErrInvalid, "there is no database %d", c.DB)
+	case err != nil:
 		return Listing{}, err
 	}
 	found, err := f.Ask(c, catalog.Question{ListQuery: query})
@@ -70,16 +73,14 @@ func (f *Finder) remember(l *model.ClientList) {
 func (f *Finder) CheckDatabase(ctx context.Context, do Do, missingIn int, key string) error {
 	c := &wire.Client{Context: ctx, Conn: Conn{Do: do}}
 	defer c.Leave()
-	for db := range wire.MaxDatabases {
-		if db == missingIn {
-			continue
-		}
-		found, err := f.Ask(c, catalog.About(db, key))
-		if wire.Fatal(err) {
-			return err
-		}
-		if len(catalog.Matching(found.Queues(), db, "", key)) > 0 {
-			return message.Errorf(ErrNotFound, "database %d has no queue %s, but database %d has: add db=%[3]d, or db=%[1]d to count an empty queue", missingIn, message.Printable(key), db)
+	found, err := f.Ask(c, catalog.Anywhere(key))
+	if wire.Fatal(err) {
+		return err
+	}
+	all := found.Queues()
+	for _, q := range all {
+		if q.DB != missingIn && len(catalog.Matching(all, q.DB, "", key)) > 0 {
+			return message.Errorf(ErrNotFound, "database %d has no queue %s, but database %d has: add db=%[3]d, or db=%[1]d to count an empty queue", missingIn, message.Printable(key), q.DB)
 		}
 	}
 	return nil

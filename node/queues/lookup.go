@@ -117,6 +117,9 @@ func (f *Finder) Lookup(ctx context.Context, do Do, db int, library, name string
 func unlisted(c *wire.Client, known []Queue, db int, key string) (Queue, string, error) {
 	c.DB = db
 	kind, err := c.Text("TYPE", key)
+	if wire.DeniedDatabase(err) {
+		return Queue{}, "", fmt.Errorf("%w%s", err, catalog.Suggest(known, db, key))
+	}
 	if err != nil && !wire.Denied(err) {
 		return Queue{}, "", err
 	}

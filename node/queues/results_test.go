@@ -62,6 +62,7 @@ func testResults(s server) {
 func testSlowScan(s server) {
 	_, err := s.conn.Do(s.Context(), "EVAL", "for i = 1, 10000 do redis.call('SET', i, 1) end redis.call('LPUSH', 'huey.redis.a', 1)", 0)
 	s.check(err)
+	s.run("COPY 1 1 DB 1") // two databases take more than two requests
 	scanning := func(then func()) queues.Do {
 		return func(ctx context.Context, args ...any) (any, error) {
 			if args[0] == "SCAN" {

@@ -262,7 +262,7 @@ func (tx *execution) build(s *session, group *fsm.Group) (fail resp.Value) {
 	at, replies, db := tx.at, tx.replies, tx.db
 	for i, q := range tx.Queue {
 		at[i] = -1
-		why, fail := s.grants.Judge(q.Row, q.Args)
+		why, fail := s.grants.Judge(s.Who.DB, q.Row, q.Args)
 		switch {
 		case fail.IsError():
 			return fail

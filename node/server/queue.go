@@ -64,8 +64,9 @@ func queueHistory(s *session, args [][]byte) resp.Value {
 	if err := s.srv.Settle(s.Ctx); err != nil { // a node that has just started may not know the users yet
 		return s.srv.loading()
 	}
+	allowed := s.srv.Allows(s.Who.User)
 	h := s.srv.opts.Queues.History(s.Who.DB, string(args[2]), string(args[3]), span, func(command []string) bool {
-		return s.srv.Refusals(s.Who.User, [][]string{command})[0] == ""
+		return allowed(s.Who.DB, command)
 	})
 	if h == nil {
 		return resp.Nil
@@ -88,15 +89,14 @@ func queueList(s *session, args [][]byte) resp.Value {
 	if _, err := s.ask(JobsOf(0, nil)); err != nil { // the state is then as fresh as for the client's other reads
 		return s.srv.loading()
 	}
-	refusal := func(command []string) string { return s.srv.Refusals(s.Who.User, [][]string{command})[0] }
-	if why := refusal([]string{"SCAN", "0"}); why != "" {
+	if why := s.srv.Refusals(s.Who.User, [][]string{{"SCAN", "0"}})[0]; why != "" {
 		return resp.Err("NOPERM " + why)
 	}
 	options := make([]string, len(args)-2)
 	for i := range options {
 		options[i] = string(args[2+i])
 	}
-	v, err := s.srv.opts.Catalog.Answer(s.Ctx, options, func(command []string) bool { return refusal(command) == "" })
+	v, err := s.srv.opts.Catalog.Answer(s.Ctx, options, s.srv.Allows(s.Who.User))
 	if err != nil {
 		return resp.Err("ERR " + err.Error())
 	}

@@ -114,7 +114,7 @@ func (s *session) resolve(args [][]byte) (r *command.Row, fail resp.Value) {
 		s.Gauges.Last.Store(r)
 	}
 	if s.grants.NeedsCheck() {
-		if fail := s.grants.Permit(r, args); fail.IsError() {
+		if fail := s.grants.PermitIn(s.tx.nextDB(s.Who.DB), r, args); fail.IsError() {
 			return r, fail
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/node/internal/pressure"
 	"github.com/trivetdb/trivet/node/internal/spool"
 	"github.com/trivetdb/trivet/node/internal/stats"
@@ -172,7 +173,7 @@ func New(opts Options) *Server {
 		return replies, err
 	}})
 	s.admission = s.newAdmission()
-	s.Service = feed.New(s.conns, opts.Views)
+	s.Service = feed.New(s.conns, opts.Views, func() *acl.Users { return s.KnownUsers() })
 	s.Control = access.New(access.Config{
 		Passwords: opts.Passwords, Table: s.table, Backend: opts.Backend, Clients: s.conns, Hub: &s.Hub, Log: &s.aclLog, Settings: &s.settings,
 		Protected: func() bool { return s.config.Value("protected-mode") == "yes" },

@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/queues/workarounds"
 	"github.com/trivetdb/trivet/node/server/internal/client"
@@ -39,6 +40,23 @@ type transaction struct {
 	errorInside bool // see workarounds.ErrorInside
 	watched     []client.Watched
 	known       map[client.Key]bool // those in watched
+	selected    *int                // by the last queued SELECT; nil for none
+}
+
+// nextDB returns the database in which the next command will run, given the connection's.
+func (tx *transaction) nextDB(current int) int {
+	if tx.selected == nil {
+		return current
+	}
+	return *tx.selected
+}
+
+// noteSelect is called for a queued SELECT. One that will fail leaves the database as it is, and EXEC checks each
+// command again anyway.
+func (tx *transaction) noteSelect(index []byte) {
+	if db, ok := num.Parse(index); ok && db >= 0 && db < fsm.Databases {
+		tx.selected = new(int(db))
+	}
 }
 
 // end replaces the transaction by an empty one.
@@ -129,6 +147,9 @@ func (s *session) enqueue(r *command.Row, args [][]byte, typed []bool) error {
 	}
 	if s.tx.Len() == 0 {
 		s.tx.errorInside = r.Command != nil && workarounds.IgnoresFailedExec(r.Command, args)
+	}
+	if r.Name == "SELECT" {
+		s.tx.noteSelect(args[1])
 	}
 	s.memory.Enqueue(r, args, typed)
 	return s.replyInOrder(v)

@@ -94,7 +94,7 @@ var arrows = append(machineArrows, []arrow{
 	{[]string{front + "access"}, []string{front + "client", front + "command", front + "config", front + "pubsub", front + "reply",
 		"node/internal/backend", "node/internal/stats", "node/internal/web", "fsm", "fsm/acl", "fsm/num", "fsm/spec", "resp"}},
 	{[]string{front + "feed"}, []string{front + "client", front + "command", front + "pubsub", front + "reply", front + "tracking",
-		"node/internal/pressure", "fsm", "fsm/cost", "fsm/num", "fsm/spec", "resp"}},
+		"node/internal/pressure", "fsm", "fsm/acl", "fsm/cost", "fsm/num", "fsm/spec", "resp"}},
 	{[]string{front + "operator"}, []string{front + "client", front + "counters", front + "reply", "node/internal/backend", "node/internal/pressure", "fsm", "fsm/acl", "fsm/cost", "fsm/num", "fsm/spec", "resp"}},
 	{[]string{front + "info"}, []string{front + "budget", front + "client", front + "counters", front + "reply", "node/internal/backend", "node/internal/pressure", "node/internal/task", "node/memory", "node/internal/tick",
 		"node/server/internal/pubsub", "node/internal/stats", "node/server/internal/tracking", "fsm", "fsm/acl", "fsm/num", "resp"}},
@@ -105,7 +105,7 @@ var arrows = append(machineArrows, []arrow{
 	{[]string{"fsm/spec"}, []string{"fsm/acl", "fsm/internal/level", "fsm/num", "resp"}},
 	{[]string{"fsm/internal/geo"}, []string{"fsm/internal/calc"}},
 	{[]string{"fsm/value"}, []string{"fsm/cost", "fsm/num", "resp"}}, // it knows no command
-	{[]string{"fsm/acl"}, []string{"fsm/cost", "fsm/glob"}},
+	{[]string{"fsm/acl"}, []string{"fsm/cost", "fsm/glob", "fsm/num"}},
 	{[]string{"fsm/internal/lua"}, []string{"fsm/internal/calc", "fsm/cost", "fsm/internal/lua/...", "resp"}},
 	{[]string{"fsm/internal/lua/cjson", "fsm/internal/lua/cmsgpack", "fsm/internal/lua/cstruct"}, []string{"fsm/cost", "fsm/internal/lua/native", "fsm/internal/lua/number"}},
 	{[]string{"fsm/internal/lua/native"}, []string{"fsm/cost", "fsm/internal/lua/number"}},

@@ -26,6 +26,16 @@ func Server(t testing.TB) string {
 	return path
 }
 
+// Valkey returns the path of the Valkey 9.1 in VALKEY_SERVER. It fails the test if there is none.
+func Valkey(t testing.TB) string {
+	t.Helper()
+	path := os.Getenv("VALKEY_SERVER")
+	if out, _ := exec.Command(path, "--version").Output(); !strings.HasPrefix(string(out), "Valkey server v=9.1.") {
+		t.Fatal("set VALKEY_SERVER to the path of Valkey 9.1, which `micromamba create -p DIR -c conda-forge valkey-server=9.1` installs in DIR/bin")
+	}
+	return path
+}
+
 var server = sync.OnceValues(func() (string, error) {
 	return check(cmp.Or(os.Getenv("REDIS_SERVER"), Any))
 })

@@ -36,7 +36,7 @@ func permit(tx *exec.Tx, c *exec.Command, args [][]byte) resp.Value {
 
 // callOf describes a script's call for the ACL check, as it was at the cluster's level.
 func callOf(tx *exec.Tx, c *exec.Command, args [][]byte) *acl.Call {
-	call := c.CallOf(args, categoriesOf(tx, c))
+	call := c.CallOf(tx.DB, args, categoriesOf(tx, c))
 	if c.Name == "DELEX" && !tx.Has(level.Redis8Permissions) { // it was a read even without a condition
 		call.Keys[0].Access = acl.Read | acl.Write
 	}
@@ -78,9 +78,10 @@ var categoriesBefore = map[string][]string{
 }
 
 var errScriptDenied = map[acl.Reason]resp.Value{
-	acl.DeniedCommand: resp.Err("ERR The user executing the script can't run this command or subcommand"),
-	acl.DeniedKey:     resp.Err("ERR The user executing the script can't access at least one of the keys mentioned in the command arguments"),
-	acl.DeniedChannel: resp.Err("ERR The user executing the script can't publish to the channel mentioned in the command"),
+	acl.DeniedDatabase: spec.ErrorID("script-database-denied").Reply(),
+	acl.DeniedCommand:  resp.Err("ERR The user executing the script can't run this command or subcommand"),
+	acl.DeniedKey:      resp.Err("ERR The user executing the script can't access at least one of the keys mentioned in the command arguments"),
+	acl.DeniedChannel:  resp.Err("ERR The user executing the script can't publish to the channel mentioned in the command"),
 }
 
 // txAs runs a script with the permissions of a user. If the user was deleted meanwhile,

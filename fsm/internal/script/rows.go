@@ -20,7 +20,7 @@ var scriptRows = map[string]*exec.Command{
 	"PING":    {Row: &spec.Row{Name: "PING", Arity: -1, Flags: spec.Read}, Run: scriptPing},
 	"ECHO":    {Row: &spec.Row{Name: "ECHO", Arity: 2, Flags: spec.Read}, Run: func(_ *exec.Tx, args [][]byte) resp.Value { return resp.Str(string(args[1])) }},
 	"TIME":    {Row: &spec.Row{Name: "TIME", Arity: 1, Flags: spec.Read}, Run: scriptTime},
-	"SELECT":  {Row: &spec.Row{Name: "SELECT", Arity: 2, Flags: spec.Read}, Run: scriptSelect},
+	"SELECT":  {Row: &spec.Row{Name: "SELECT", Arity: 2, Flags: spec.Read, Reach: spec.Lookup("SELECT").Reach}, Run: scriptSelect},
 	"WAIT":    {Row: &spec.Row{Name: "WAIT", Arity: 3, Flags: spec.Read, Feature: level.BlockingInScripts}, Run: scriptWait},
 	"WAITAOF": {Row: &spec.Row{Name: "WAITAOF", Arity: 4, Flags: spec.Read, Feature: level.Redis8ScriptCalls}, Run: scriptWaitAOF},
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/internal/web"
+	"github.com/trivetdb/trivet/node/queues"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -67,6 +68,8 @@ type client struct {
 	log  *slog.Logger
 	// keeps says that all replies are kept until the request is answered, and not only the last.
 	keeps bool
+
+	selection queues.Selection
 
 	last  auditLine // not logged yet
 	times int       // of such commands

@@ -142,13 +142,13 @@ func finderContext(r *http.Request) context.Context { return context.WithoutCanc
 
 // queueConn returns the client's connection for package queues.
 func (cl *client) queueConn() queues.Conn {
-	return queues.Conn{Do: queues.Run(cl.run).Do, Pipeline: queues.RunAll(cl.runAll).Pipeline}
+	return cl.selection.Guard(queues.Conn{Do: queues.Run(cl.run).Do, Pipeline: queues.RunAll(cl.runAll).Pipeline})
 }
 
 // finderConn is queueConn for finding queues and their numbers.
 func (cl *client) finderConn() queues.Conn {
 	conn := cl.queueConn()
-	conn.Do = queues.Run((&rereader{cl: cl}).run).Do
+	conn.Do = cl.selection.Guard(queues.Conn{Do: queues.Run((&rereader{cl: cl}).run).Do}).Do
 	return conn
 }
 

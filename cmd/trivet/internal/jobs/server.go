@@ -43,9 +43,21 @@ end
 local reply = redis.pcall('RENAMENX', KEYS[1], KEYS[1])
 return type(reply) == 'table' and string.find(reply.err or '', 'READONLY', 1, true) and 1 or 0`
 
+// probe runs probeScript in a queue's database, which may be the only one that the user has.
+func (s *Session) probe(ctx context.Context, q *queues.Queue) (readOnly any, _ error) {
+	do := s.Conn().Do
+	if q.DB != 0 {
+		if _, err := do(ctx, "SELECT", q.DB); err != nil {
+			return nil, err
+		}
+		defer do(ctx, "SELECT", 0) // it cannot fail, since it is put off
+	}
+	return do(ctx, "EVAL", probeScript, 1, cmp.Or(q.Key, "queues"))
+}
+
 // inspect returns the server that would run a request, and an objection unless it can do so safely.
 func (s *Session) inspect(ctx context.Context, q, to *queues.Queue) (_ server, objection, _ error) {
-	readOnly, refusal := s.do(ctx, "EVAL", probeScript, 1, cmp.Or(q.Key, "queues")) // this also finds the leader
+	readOnly, refusal := s.probe(ctx, q) // this also finds the leader
 	if refusal != nil && !errors.As(refusal, new(redis.Error)) {
 		return server{}, nil, refusal
 	}

@@ -23,6 +23,8 @@ type Session struct {
 	addr   string // of conn
 	db     any    // the argument of the last SELECT, which a new connection needs too
 	finder queues.Finder
+
+	selection queues.Selection
 }
 
 // Connect opens a session at the first node that serves data. The caller closes it.
@@ -38,7 +40,9 @@ func Connect(ctx context.Context, c *admin.Client) (*Session, error) {
 func (s *Session) Close() error { return s.conn.Close() }
 
 // Conn returns the connection for the methods of package queues.
-func (s *Session) Conn() queues.Conn { return queues.Conn{Do: s.do, Pipeline: s.pipeline} }
+func (s *Session) Conn() queues.Conn {
+	return s.selection.Guard(queues.Conn{Do: s.do, Pipeline: s.pipeline})
+}
 
 // maxRedirects ends a chase after a leader that keeps changing.
 const maxRedirects = 5

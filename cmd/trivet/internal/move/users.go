@@ -34,7 +34,7 @@ func (s *Side) users(ctx context.Context) (map[string]user, error) {
 	all := map[string]user{}
 	for _, line := range lines {
 		if words := strings.Fields(line); len(words) > 2 {
-			all[words[1]] = slices.DeleteFunc(words[2:], func(rule string) bool { return rule == "alldbs" }) // Valkey's, and true of every user here
+			all[words[1]] = slices.DeleteFunc(words[2:], func(rule string) bool { return rule == "alldbs" }) // Valkey's default, which Redis and older clusters lack
 		}
 	}
 	return all, s.fail("ACL LIST", err)
@@ -203,6 +203,8 @@ func (c *Cutover) copyUser(ctx context.Context, name string, u user, clusterOpen
 		c.leaveUser(name, "you gave --skip-users", true)
 	case unfit != nil:
 		c.leaveUser(name, fmt.Sprintf("trivet cannot hold its rules (%v)", unfit), true)
+	case acl.NamesDatabases(u) && !fsm.FeatureUserDatabases.On(c.to.level()):
+		c.leaveUser(name, fmt.Sprintf("its rules about databases need cluster level %d", fsm.FeatureUserDatabases.Level()), true)
 	case u.open() && !clusterOpen:
 		c.leaveUser(name, "it has no password, and would open the cluster", true)
 	case c.to.need(ctx, maySetUser) != nil:

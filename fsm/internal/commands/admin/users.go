@@ -7,6 +7,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -20,7 +21,7 @@ func setUser(tx *exec.Tx, args [][]byte) resp.Value {
 	for _, arg := range args[3:] {
 		rules = append(rules, string(arg))
 	}
-	users, fault := tx.Store().Users.Edit(string(args[2]), rules, nil)
+	users, fault := edit(tx, string(args[2]), rules)
 	if fault != "" {
 		return resp.Err("ERR " + fault)
 	}
@@ -28,6 +29,13 @@ func setUser(tx *exec.Tx, args [][]byte) resp.Value {
 		tx.Store().Users = users
 	}
 	return resp.OK
+}
+
+func edit(tx *exec.Tx, name string, rules []string) (_ *acl.Users, fault string) {
+	if !tx.Has(level.UserDatabases) {
+		return tx.Store().Users.EditWithoutDatabases(name, rules)
+	}
+	return tx.Store().Users.Edit(name, rules, nil)
 }
 
 func delUser(tx *exec.Tx, args [][]byte) resp.Value {

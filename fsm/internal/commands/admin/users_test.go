@@ -147,3 +147,20 @@ func TestRowsNameKnownCategories(t *testing.T) {
 		}
 	}
 }
+
+// TestDatabaseRulesWaitForTheirLevel wants the error that older versions give, and then users who outlive a snapshot.
+func TestDatabaseRulesWaitForTheirLevel(t *testing.T) {
+	for _, rule := range []string{"db=1,255", "resetdbs", "alldbs", "(+get db=2)"} {
+		m := fsmtest.New(t)
+		m.SetUser("joe", rule)
+		if got, want := fsmtest.Restored(t, m.State).Users().Get("joe").Line(), m.State.Users().Get("joe").Line(); got != want {
+			t.Errorf("%q, after a restore %q", want, got)
+		}
+		m = fsmtest.New(t)
+		m.State = fsm.NewStateAt(fsm.FeatureUserDatabases.Level() - 1)
+		v := m.Write(0, 0, fsm.Lookup("ACL|SETUSER"), fsmtest.Bulks("ACL", "SETUSER", "joe", rule), nil)
+		if want := "ERR Error in ACL SETUSER modifier '" + rule + "': Syntax error"; v.Str != want {
+			t.Errorf("too early, %s answers %q", rule, v.Str)
+		}
+	}
+}

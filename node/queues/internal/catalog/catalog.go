@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/trivetdb/trivet/node/queues/internal/libraries/plain"
@@ -127,9 +128,11 @@ func (k *Catalog) scanFor(d time.Duration) error {
 	return nil
 }
 
-// Answer returns the reply to QUEUE LIST with some options. Allowed reports whether the user may run a command,
-// and is nil for the node itself.
-func (k *Catalog) Answer(ctx context.Context, options []string, allowed func(command []string) bool) (resp.Value, error) {
+// Allowed reports whether a user may run a command in a database.
+type Allowed = func(db int, command []string) bool
+
+// Answer returns the reply to QUEUE LIST with some options. Allowed is nil for the node itself.
+func (k *Catalog) Answer(ctx context.Context, options []string, allowed Allowed) (resp.Value, error) {
 	ask, ok := parseQuestion(options)
 	if !ok {
 		return resp.Err("ERR syntax error"), nil
@@ -148,6 +151,7 @@ func (k *Catalog) Answer(ctx context.Context, options []string, allowed func(com
 	v := k.newVisit()
 	if allowed != nil {
 		v.c.Do, v.unrestricted = restrict(v.c.Do, allowed), k.newVisit().c
+		v.hides = unlistable(allowed)
 	}
 	found := v.answer(ask)
 	if !k.complete { // a library's queue is known by its own keys, but a plain list may turn out to be part of one
@@ -161,33 +165,57 @@ func (k *Catalog) Answer(ctx context.Context, options []string, allowed func(com
 	return found.encode(), v.err
 }
 
-// restrict returns a connection with a user's permissions. It allows TYPE, which tells no more than SCAN does.
-func restrict(do wire.Do, allowed func(command []string) bool) wire.Do {
-	return func(ctx context.Context, args ...any) (any, error) {
-		if args[0] != "TYPE" && !allowed(wire.Texts(args)) {
-			return nil, errors.New("NOPERM hidden")
+// unlistable returns a test whether a user may not list the keys of a database.
+func unlistable(allowed Allowed) func(db int) bool {
+	known := map[int]bool{}
+	return func(db int) bool {
+		if _, asked := known[db]; !asked {
+			known[db] = !allowed(db, []string{"SCAN", "0"})
 		}
-		return do(ctx, args...)
+		return known[db]
+	}
+}
+
+var errHidden = errors.New("NOPERM hidden")
+
+// restrict returns a connection with a user's permissions. It allows TYPE where SCAN is allowed, which tells no less.
+func restrict(do wire.Do, allowed Allowed) wire.Do {
+	hidden := unlistable(allowed)
+	return guard(do, func(db int, command []string) bool {
+		return command[0] == "TYPE" && !hidden(db) || allowed(db, command)
+	})
+}
+
+// guard returns a connection that refuses what is not allowed in the selected database. It can always return to database 0.
+func guard(do wire.Do, allowed Allowed) wire.Do {
+	db := 0
+	return func(ctx context.Context, args ...any) (any, error) {
+		command := wire.Texts(args)
+		selects := command[0] == "SELECT"
+		if !(selects && command[1] == "0") && !allowed(db, command) {
+			return nil, errHidden
+		}
+		v, err := do(ctx, args...)
+		if selects && err == nil {
+			db, err = strconv.Atoi(command[1])
+		}
+		return v, err
 	}
 }
 
 // Restrict returns a connection to the node's own state that shows what a user would see on the Redis port. Do may be
 // nil, and then so is the result.
-func (k *Catalog) Restrict(do wire.Do, allowed func(command []string) bool) wire.Do {
+func (k *Catalog) Restrict(do wire.Do, allowed Allowed) wire.Do {
 	if do == nil {
 		return nil
 	}
 	list := wire.Run(func(ctx context.Context, words ...string) (resp.Value, error) {
 		return k.Answer(ctx, words[2:], allowed)
 	})
-	return func(ctx context.Context, args ...any) (any, error) {
-		switch {
-		case !allowed(wire.Texts(args)):
-		case args[0] != "QUEUE" || args[1] != "LIST":
-			return do(ctx, args...)
-		case allowed([]string{"SCAN", "0"}):
+	return guard(func(ctx context.Context, args ...any) (any, error) {
+		if args[0] == "QUEUE" && args[1] == "LIST" {
 			return list.Do(ctx, args...)
 		}
-		return nil, errors.New("NOPERM hidden")
-	}
+		return do(ctx, args...)
+	}, allowed)
 }

@@ -26,6 +26,7 @@ const (
 type index struct {
 	entries *btree.BTreeG[model.Entry]
 	quotas  map[quotaKey]*quota
+	used    map[int]bool // the databases that have had an entry
 }
 
 // A quotaKey names the plain lists or streams of a database. The zero value is for all other queues.
@@ -39,7 +40,9 @@ type quota struct {
 	cut         bool // a queue has found no room since the last scan began
 }
 
-func newIndex() *index { return &index{btree.NewG(32, model.Entry.Less), map[quotaKey]*quota{}} }
+func newIndex() *index {
+	return &index{btree.NewG(32, model.Entry.Less), map[quotaKey]*quota{}, map[int]bool{}}
+}
 
 // quotaOf returns the quota that an entry counts toward, and by how much.
 func (x *index) quotaOf(e model.Entry) (*quota, int) {
@@ -57,6 +60,7 @@ func (x *index) quotaOf(e model.Entry) (*quota, int) {
 
 func (x *index) insert(e model.Entry) {
 	x.remove(e)
+	x.used[e.DB] = true
 	q, size := x.quotaOf(e)
 	if q.used >= q.limit {
 		q.cut = true
@@ -92,12 +96,12 @@ func (x *index) hasRoomAgain() bool {
 }
 
 // cut says what is left out, or returns "".
-func (x *index) cut() string {
+func (v *visit) cut() string {
 	var kept []string
-	for key, q := range x.quotas {
+	for key, q := range v.quotas {
 		if q.cut && key.library == nil {
 			kept = append(kept, "some of the queues of libraries")
-		} else if q.cut {
+		} else if q.cut && !v.hides(key.db) {
 			kept = append(kept, fmt.Sprintf("%d of the %ss in database %d", q.used, key.library.Name, key.db))
 		}
 	}
@@ -109,7 +113,8 @@ func (x *index) cut() string {
 
 // A visit is one use of an index, with a connection to the data. After an error its results mean nothing.
 type visit struct {
-	unrestricted *wire.Client // nil unless c has only a user's permissions
+	unrestricted *wire.Client      // nil unless c has only a user's permissions
+	hides        func(db int) bool // from that user
 
 	*index
 	c   *wire.Client
@@ -123,7 +128,7 @@ type visit struct {
 
 func (x *index) visit(c *wire.Client) *visit {
 	return &visit{
-		index: x, c: c, swept: map[*quota]bool{}, siblings: map[model.QueueID]int{},
+		index: x, c: c, hides: func(int) bool { return false }, swept: map[*quota]bool{}, siblings: map[model.QueueID]int{},
 		rankings: map[*quota]*ranking{}, lengths: map[model.Entry]int64{},
 	}
 }
@@ -137,7 +142,7 @@ func (v *visit) check(err error) {
 
 // exists reports whether there is a queue that the user may see. If it is gone, it leaves the index.
 func (v *visit) exists(e model.Entry) bool {
-	if v.err != nil {
+	if v.err != nil || v.hides(e.DB) {
 		return false
 	}
 	if e.IsAll() {
@@ -185,6 +190,9 @@ func (v *visit) family(of model.Entry) int {
 
 // sharesWithUnlisted looks at both ends of the shared sets for a job of another queue. Sidekiq lists a queue only once a job waits in it.
 func (v *visit) sharesWithUnlisted(e model.Entry) bool {
+	if v.hides(e.DB) {
+		return false
+	}
 	const sample = 20
 	if e.Lib.QueueOf == nil {
 		return false

@@ -19,14 +19,17 @@ import (
 // A Question to an index has the options of QUEUE LIST. It asks for a page, or about a name.
 type Question struct {
 	ListQuery
-	about   bool
-	InDB    int
-	name    string // or the key of a list or stream
-	similar bool   // also return queues whose names resemble it
+	about    bool
+	InDB     int
+	name     string // or the key of a list or stream
+	similar  bool   // also return queues whose names resemble it
+	anywhere bool   // in all databases, instead of InDB
 }
 
 func (q Question) options() []any {
 	switch {
+	case q.anywhere:
+		return []any{"FIND", q.name}
 	case q.similar:
 		return []any{"DB", q.InDB, "LIKE", q.name}
 	case q.about:
@@ -46,6 +49,8 @@ func parseQuestion(options []string) (q Question, ok bool) {
 			q.DB = new(q.InDB)
 		case "NAME", "LIKE":
 			q.about, q.name, q.similar = true, value, option == "LIKE"
+		case "FIND":
+			q.about, q.name, q.anywhere = true, value, true
 		case "CURSOR":
 			q.Cursor = value
 		case "COUNT":
@@ -67,9 +72,14 @@ type answer struct {
 
 func (v *visit) answer(q Question) (a answer) {
 	var found []model.Entry
-	if q.about {
+	switch {
+	case q.anywhere:
+		for _, db := range slices.Sorted(maps.Keys(v.used)) {
+			found = append(found, v.about(About(db, q.name))...)
+		}
+	case q.about:
 		found = v.about(q)
-	} else {
+	default:
 		found, a.Next = v.page(q.ListQuery)
 		a.Cut = v.cut()
 	}
@@ -126,12 +136,15 @@ func (v *visit) about(q Question) (found []model.Entry) {
 }
 
 // similar returns some entries whose names resemble one, or whose namespaces it is in.
-func (x *index) similar(name string) []model.Entry {
+func (v *visit) similar(name string) []model.Entry {
 	const mostSimilar = 10
 	var byTypos [maxTypos + 2][]model.Entry
 	var neighbors []model.Entry
 	counts := map[model.QueueID]int{}
-	for e := range x.from(start) {
+	for e := range v.from(start) {
+		if v.hides(e.DB) {
+			continue
+		}
 		if id := (model.QueueID{DB: e.DB, Library: e.Lib.Name, Name: e.Namespace}); e.Namespace != "" && strings.HasPrefix(name, e.Namespace) && counts[id] < mostSimilar {
 			neighbors, counts[id] = append(neighbors, e), counts[id]+1
 		}
@@ -208,6 +221,9 @@ func (q ListQuery) Check() error {
 }
 
 func About(db int, name string) Question { return Question{about: true, InDB: db, name: name} }
+
+// Anywhere is About for all databases.
+func Anywhere(name string) Question { return Question{about: true, name: name, anywhere: true} }
 
 func Like(db int, name string) Question {
 	return Question{about: true, InDB: db, name: name, similar: true}

@@ -19,15 +19,26 @@ var passes = [...]string{"", plain.Leases, "list", "stream"}
 
 // A scan fills an index from all keys, a page at a time. The zero value is at the start.
 type scan struct {
-	db, pass int
-	cursor   string // "" at the start of a pass
-	halved   int    // how often the size of a page was, because its keys were too long
+	begun  bool
+	left   []int // the databases that had keys at the start, from the one at hand on
+	pass   int
+	cursor string // "" at the start of a pass
+	halved int    // how often the size of a page was, because its keys were too long
 }
 
-func (s *scan) done() bool { return s.db == wire.MaxDatabases }
+func (s *scan) done() bool { return s.begun && len(s.left) == 0 }
+
+func (s *scan) db() int { return s.left[0] }
+
+func (s *scan) nextDatabase() { *s = scan{begun: true, left: s.left[1:]} }
 
 // step reads a page. It can be repeated after an error. Search is nil for a client.
 func (s *scan) step(v *visit, search Search) error {
+	if !s.begun {
+		used, err := v.c.Databases()
+		s.left, s.begun = used, err == nil
+		return err
+	}
 	kind := passes[s.pass]
 	if search != nil && kind != plain.Leases {
 		return s.searchPage(v, search)
@@ -39,12 +50,12 @@ func (s *scan) step(v *visit, search Search) error {
 	} else if kind != "" {
 		args = append(args, "TYPE", kind)
 	}
-	v.c.DB = s.db
+	v.c.DB = s.db()
 	reply, err := v.c.Call(args...)
 	switch v.check(err); {
 	case err == nil, v.err != nil, kind == plain.Leases: // other servers than trivet have none
-	case v.c.Selected != s.db: // the server has fewer databases, or the user may not use them
-		s.db = wire.MaxDatabases
+	case v.c.Selected != s.db(), wire.DeniedDatabase(err): // the user may not use it
+		s.nextDatabase()
 		return nil
 	case wire.IsReply(err, spec.ErrorID("heavy-read")) && count > 1:
 		s.halved++
@@ -59,7 +70,7 @@ func (s *scan) step(v *visit, search Search) error {
 func (s *scan) searchPage(v *visit, search Search) error {
 	var keys []string
 	cursor, _ := strconv.Atoi(s.cursor) // 0 for ""
-	next, err := search(s.db, cursor, func(key, kind string) {
+	next, err := search(s.db(), cursor, func(key, kind string) {
 		if passes[s.pass] == "" || passes[s.pass] == kind {
 			keys = append(keys, key)
 		}
@@ -77,18 +88,23 @@ func (s *scan) finishPage(v *visit, keys []string, next string) error {
 		switch {
 		case len(key) > maxCatalogKey:
 		case kind == "":
-			v.addShown(s.db, key)
+			v.addShown(s.db(), key)
 		case kind == plain.Leases:
-			v.insert(model.Entry{Lib: plain.Leased, DB: s.db, Name: key, Layout: model.UsualLayout})
+			v.insert(model.Entry{Lib: plain.Leased, DB: s.db(), Name: key, Layout: model.UsualLayout})
 		default:
-			v.addPlain(notice{s.db, key, kind})
+			v.addPlain(notice{s.db(), key, kind})
 		}
 	}
 	if v.err != nil {
 		return v.err
 	}
-	if s.cursor = next; next == "0" || next == "" {
-		*s = scan{db: s.db + (s.pass+1)/len(passes), pass: (s.pass + 1) % len(passes)}
+	switch {
+	case next != "0" && next != "":
+		s.cursor = next
+	case s.pass+1 < len(passes):
+		s.pass, s.cursor, s.halved = s.pass+1, "", 0
+	default:
+		s.nextDatabase()
 	}
 	return nil
 }

@@ -17,7 +17,7 @@ import (
 
 // A Do runs a command on one connection, as go-redis does: replies are strings, int64, float64,
 // []any, map[any]any and nil, and an error that the server replied is an error. The connection
-// is at database 0, where this package leaves it.
+// is at database 0, where this package leaves it; see [Selection] for users who may not return there.
 type Do func(ctx context.Context, args ...any) (any, error)
 
 // A Conn is one connection to a server.
@@ -66,11 +66,19 @@ func (c *Client) Leave() {
 func (c *Client) SelectDB() error {
 	if c.Selected != c.DB {
 		if _, err := c.Do(c.Context, "SELECT", c.DB); err != nil {
-			return err
+			return c.nameDatabase(err)
 		}
 		c.Selected = c.DB
 	}
 	return c.Context.Err()
+}
+
+// nameDatabase adds the database to an error that denies it, since the server does not say which.
+func (c *Client) nameDatabase(err error) error {
+	if DeniedDatabase(err) {
+		return fmt.Errorf("%w %d", err, c.DB)
+	}
+	return err
 }
 
 func (c *Client) Call(args ...any) (v any, err error) {
@@ -87,6 +95,9 @@ func (c *Client) Call(args ...any) (v any, err error) {
 		if err = c.SelectDB(); err == nil {
 			v, err = c.Do(c.Context, args...)
 			c.Received += replySize(v)
+			if args[0] != "CLIENT" { // which needs all databases
+				err = c.nameDatabase(err)
+			}
 		}
 	}
 	if Denied(err) && strings.Contains(err.Error(), " key") { // the server does not say which

@@ -121,6 +121,3 @@ func (c *Client) Members(set string, f func(member string)) error {
 }
 
 var GlobEscapes = strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`)
-
-// MaxDatabases is how many databases a server has, unless it was configured to have more.
-const MaxDatabases = 16

@@ -1,11 +1,13 @@
 package access
 
 import (
+	"context"
 	"slices"
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/internal/backend"
 	"github.com/trivetdb/trivet/node/server/internal/command"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -16,7 +18,7 @@ import (
 func (g *Grants) Outgoing(r *command.Row, args [][]byte, users **acl.Users) (*fsm.Command, [][]byte, resp.Value) {
 	switch {
 	case r.ChangesUsers:
-		args, fail := g.all.checkUsers(r, args, users)
+		args, fail := g.all.checkUsers(g.conn.Ctx, r, args, users)
 		return r.Command, args, fail
 	case g.user != nil || g.conn.Who.User != acl.Default:
 		c, args := fsm.As(g.conn.Who.User, r.Command, args)
@@ -49,7 +51,7 @@ func (v vocabulary) Container(name string) bool {
 // checkUsers returns the arguments of a command that changes users as they go into the log:
 // with hashes instead of passwords. It refuses rules that this node does not know. Users
 // are those that the command will find; checkUsers applies the command to them.
-func (c *Control) checkUsers(r *command.Row, args [][]byte, users **acl.Users) ([][]byte, resp.Value) {
+func (c *Control) checkUsers(ctx context.Context, r *command.Row, args [][]byte, users **acl.Users) ([][]byte, resp.Value) {
 	if r.Name != "ACL|SETUSER" {
 		for _, arg := range args[2:] {
 			if name := string(arg); name != acl.Default && (*users).Get(name) != nil {
@@ -67,6 +69,9 @@ func (c *Control) checkUsers(r *command.Row, args [][]byte, users **acl.Users) (
 	if fault != "" {
 		return nil, resp.Err("ERR " + fault)
 	}
+	if fail := c.TooEarly(ctx, rules); fail.IsError() {
+		return nil, fail
+	}
 	*users = changed
 	rules = acl.Sealed(rules)
 	if first := c.first(); name == acl.Default && first != "" {
@@ -77,4 +82,13 @@ func (c *Control) checkUsers(r *command.Row, args [][]byte, users **acl.Users) (
 		out = append(out, []byte(rule))
 	}
 	return out, resp.Nil
+}
+
+// TooEarly returns the error for rules that the cluster's level does not have yet.
+func (c *Control) TooEarly(ctx context.Context, rules []string) resp.Value {
+	level := fsm.FeatureUserDatabases.Level()
+	if acl.NamesDatabases(rules) && !backend.Reached(ctx, c.cfg.Backend, level) {
+		return spec.ErrorID("database-rules-level").Reply(level)
+	}
+	return resp.Nil
 }

@@ -61,21 +61,27 @@ func aclGetUser(g *Grants, args [][]byte) resp.Value {
 	flags := resp.Strs(u.Flags()...)
 	flags.Kind = resp.Set
 	d := resp.Dict(resp.Str("flags"), flags, resp.Str("passwords"), resp.Strs(u.Passwords...))
-	d.Elems = append(d.Elems, describeSelector(&u.Selectors[0])...)
+	d.Elems = append(d.Elems, describeSelector(u, 0)...)
 	others := resp.List()
 	for i := range u.Selectors[1:] {
-		others.Elems = append(others.Elems, resp.Dict(describeSelector(&u.Selectors[i+1])...))
+		others.Elems = append(others.Elems, resp.Dict(describeSelector(u, i+1)...))
 	}
 	d.Elems = append(d.Elems, resp.Str("selectors"), others)
 	return d
 }
 
-func describeSelector(s *acl.Selector) []resp.Value {
-	return []resp.Value{
+// describeSelector shows databases only for a confined user, so that others look as they do in Redis.
+func describeSelector(u *acl.User, i int) []resp.Value {
+	s := &u.Selectors[i]
+	fields := []resp.Value{
 		resp.Str("commands"), resp.Str(s.CommandRules()),
 		resp.Str("keys"), resp.Str(s.KeyRules()),
 		resp.Str("channels"), resp.Str(s.ChannelRules()),
 	}
+	if u.Confined() {
+		fields = append(fields, resp.Str("databases"), resp.Str(s.DatabaseRules()))
+	}
+	return fields
 }
 
 func aclCat(g *Grants, args [][]byte) resp.Value {
@@ -126,11 +132,11 @@ func aclDryRun(g *Grants, args [][]byte) resp.Value {
 	if u == nil {
 		return resp.Err(fmt.Sprintf("ERR User '%s' not found", reply.Shown(args[2], reply.MaxShown)))
 	}
-	return g.all.dryRun(u, args[3:])
+	return g.all.dryRun(u, g.conn.Who.DB, args[3:])
 }
 
-// dryRun answers OK if a user may run a command, else why not.
-func (c *Control) dryRun(u *acl.User, args [][]byte) resp.Value {
+// dryRun answers OK if a user may run a command in a database, else why not.
+func (c *Control) dryRun(u *acl.User, db int, args [][]byte) resp.Value {
 	if len(args) == 0 {
 		return errCommandNotFound(nil)
 	}
@@ -141,11 +147,13 @@ func (c *Control) dryRun(u *acl.User, args [][]byte) resp.Value {
 	case !r.ArityOK(len(args)):
 		return r.ErrArity()
 	}
-	switch why, at := u.Check(r.CallOf(args, r.ACL)); why {
+	switch why, at := u.Check(r.CallOf(db, args, r.ACL)); why {
 	case acl.Allowed, acl.DeniedPattern:
 		return resp.OK
 	case acl.DeniedCommand:
 		return resp.Str(textDenied(u.Name, r))
+	case acl.DeniedDatabase:
+		return resp.Str("User " + u.Name + " has no permissions to access database " + string(args[at]))
 	default:
 		return resp.Str("User " + u.Name + " has no permissions to access the '" + string(args[at]) + "' " + why.String())
 	}
@@ -188,23 +196,4 @@ var errGenPass = resp.Err(fmt.Sprintf("ERR ACL GENPASS argument must be the numb
 
 func errCommandNotFound(name []byte) resp.Value {
 	return resp.Err(fmt.Sprintf("ERR Command '%s' not found", reply.Shown(name, reply.MaxShown)))
-}
-
-// Refusals returns for each command why ACL rules keep a user from it, "" for not at all.
-func (c *Control) Refusals(user string, commands [][]string) []string {
-	u := c.KnownUsers().Get(user)
-	if u == nil {
-		u = acl.Nobody(user)
-	}
-	why := make([]string, len(commands))
-	for i, words := range commands {
-		args := make([][]byte, len(words))
-		for j, word := range words {
-			args[j] = []byte(word)
-		}
-		if v := c.dryRun(u, args); v.Kind != resp.Simple {
-			why[i] = v.Str
-		}
-	}
-	return why
 }

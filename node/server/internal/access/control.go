@@ -157,7 +157,7 @@ func hashes(passwords []string) (all []string) {
 
 // SetUsers tells the server of the users. The node calls it when they have changed, before
 // any client is told so. It closes the connections of users who were deleted, even if new
-// ones have their names by now, and of those who subscribe to what they may not any more.
+// ones have their names by now, and of those who subscribe to or monitor what they may not any more.
 func (c *Control) SetUsers(users *acl.Users, deleted []string) {
 	old, now := c.set(func() {
 		c.replicated = users
@@ -178,6 +178,9 @@ func (c *Control) recheckSessions(old, users *acl.Users, deleted []string) {
 			continue
 		}
 		recheck(conn, old, users, settled)
+		if u := users.Get(conn.Identity().User); u != nil && conn.Gauges.Monitor.Load() && !c.mayMonitor(u) {
+			conn.Retire()
+		}
 	}
 	c.cfg.Hub.Each(func(k pubsub.Kind, name string, to pubsub.Subscriber) {
 		conn := to.(*client.Conn)
@@ -185,6 +188,12 @@ func (c *Control) recheckSessions(old, users *acl.Users, deleted []string) {
 			conn.Retire()
 		}
 	})
+}
+
+// mayMonitor reports whether a connection may go on seeing the commands of all databases. As in Redis, it
+// does so if an unconfined user merely loses the command.
+func (c *Control) mayMonitor(u *acl.User) bool {
+	return !u.Confined() || c.refusal(u, 0, []string{"MONITOR"}) == ""
 }
 
 // Settle waits until this node knows the users as well as all others do. After that the log

@@ -37,9 +37,23 @@ func (g *Grants) NeedsCheck() bool { return g.user != nil || g.of != g.all.Known
 // the users. It outlasts a pipeline.
 const unsettledPause = 50 * time.Millisecond
 
+// Databases returns those that the user may know about. A report on databases must leave out the others.
+func (g *Grants) Databases() acl.Databases {
+	u := g.all.KnownUsers().Get(g.conn.Who.User)
+	if u == nil {
+		return acl.NoDatabases()
+	}
+	return u.Databases()
+}
+
 // Permit returns the error for a command that the user may not run.
 func (g *Grants) Permit(r *command.Row, args [][]byte) resp.Value {
-	why, fail := g.Judge(r, args)
+	return g.PermitIn(g.conn.Who.DB, r, args)
+}
+
+// PermitIn is Permit for a command that will run in a certain database, as after a queued SELECT.
+func (g *Grants) PermitIn(db int, r *command.Row, args [][]byte) resp.Value {
+	why, fail := g.Judge(db, r, args)
 	switch {
 	case why == acl.Allowed || fail.IsError():
 		return fail
@@ -51,9 +65,9 @@ func (g *Grants) Permit(r *command.Row, args [][]byte) resp.Value {
 	return errDenied(why, g.user.Name, r)
 }
 
-// Judge returns whether the user may run a command. For a user who may do everything that
+// Judge returns whether the user may run a command in a database. For a user who may do everything that
 // costs two comparisons.
-func (g *Grants) Judge(r *command.Row, args [][]byte) (acl.Reason, resp.Value) {
+func (g *Grants) Judge(db int, r *command.Row, args [][]byte) (acl.Reason, resp.Value) {
 	if g.of != g.all.KnownUsers() {
 		if fail := g.lookupUser(r); fail.IsError() {
 			return acl.DeniedCommand, fail
@@ -62,7 +76,7 @@ func (g *Grants) Judge(r *command.Row, args [][]byte) (acl.Reason, resp.Value) {
 	if g.user == nil {
 		return acl.Allowed, resp.Nil
 	}
-	call := r.CallOf(args, r.ACL)
+	call := r.CallOf(db, args, r.ACL)
 	why, at := g.user.Check(call)
 	if why != acl.Allowed && why != acl.DeniedPattern {
 		g.deny(g.user.Refuse(call, why, at))
@@ -166,8 +180,11 @@ func textDenied(user string, r *command.Row) string {
 
 // errDenied is the reply to a command that a user may not run.
 func errDenied(why acl.Reason, user string, r *command.Row) resp.Value {
-	if why == acl.DeniedCommand {
+	switch why {
+	case acl.DeniedCommand:
 		return resp.Err("NOPERM " + textDenied(user, r))
+	case acl.DeniedDatabase:
+		return spec.ErrorID("database-denied").Reply()
 	}
 	return resp.Err("NOPERM No permissions to access a " + why.String())
 }
@@ -175,9 +192,10 @@ func errDenied(why acl.Reason, user string, r *command.Row) resp.Value {
 // ErrDeniedNow is the reply to a command in EXEC that the user may not run any more.
 func ErrDeniedNow(why acl.Reason) resp.Value {
 	reason := map[acl.Reason]string{
-		acl.DeniedCommand: "no permission to execute the command or subcommand",
-		acl.DeniedKey:     "no permission to touch the specified keys",
-		acl.DeniedChannel: "no permission to access one of the channels used as arguments to the command",
+		acl.DeniedDatabase: "no permission",
+		acl.DeniedCommand:  "no permission to execute the command or subcommand",
+		acl.DeniedKey:      "no permission to touch the specified keys",
+		acl.DeniedChannel:  "no permission to access one of the channels used as arguments to the command",
 	}[why]
 	return resp.Err("NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC call. This command is no longer allowed for the following reason: " + reason)
 }

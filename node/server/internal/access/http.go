@@ -65,7 +65,7 @@ func (c *Control) httpAccess(path, subcommand string, from net.Addr, user, passw
 		return web.Granted
 	}
 	r := c.cfg.Table.FindPath([]byte("RAFT|" + subcommand))
-	if why, _ := u.Check(r.CallOf([][]byte{[]byte("RAFT"), []byte(subcommand)}, r.ACL)); why != acl.Allowed {
+	if why, _ := u.Check(r.CallOf(0, [][]byte{[]byte("RAFT"), []byte(subcommand)}, r.ACL)); why != acl.Allowed {
 		return web.Forbidden
 	}
 	return web.Granted

@@ -69,7 +69,7 @@ func (u UserLine) fromScratch() []string { return append([]string{"reset"}, u.Ru
 var (
 	plainName = regexp.MustCompile(`^[\w.@-]+$`)
 	// ruleOnly matches the rules that nobody takes for a name.
-	ruleOnly    = regexp.MustCompile(`(?i)^([~&+]|-@|%[RW]+~|(all(keys|channels|commands)|no(pass|commands)|reset(pass|keys|channels)?)$)`)
+	ruleOnly    = regexp.MustCompile(`(?i)^([~&+]|-@|%[RW]+~|db=|(all(keys|channels|commands|dbs)|no(pass|commands)|reset(pass|keys|channels|dbs)?)$)`)
 	commandRule = regexp.MustCompile(`^[+-]@?[a-zA-Z|._-]+$`)
 	// quotedRule matches the errors of acl.Users.Edit that quote a rule.
 	quotedRule = regexp.MustCompile(`^(?:Error in ACL SETUSER modifier '(.*)': ([A-Z].*)|(Unmatched parenthesis in acl selector) starting at '(.*)'\.)$`)

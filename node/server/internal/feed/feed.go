@@ -5,6 +5,7 @@
 package feed
 
 import (
+	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/node/internal/pressure"
 	"github.com/trivetdb/trivet/node/server/internal/client"
 	"github.com/trivetdb/trivet/node/server/internal/pubsub"
@@ -20,11 +21,14 @@ type Service struct {
 	monitors monitors
 	clients  *client.Registry
 	views    *pressure.Views
+	confined confinement
 }
 
-// New returns a service for the clients of a registry.
-func New(clients *client.Registry, views *pressure.Views) *Service {
-	return &Service{clients: clients, views: views}
+// New returns a service for the clients of a registry. Users returns the present ones.
+func New(clients *client.Registry, views *pressure.Views, users func() *acl.Users) *Service {
+	f := &Service{clients: clients, views: views, confined: confinement{users}}
+	f.Hub.Withholds = f.confined.withholds
+	return f
 }
 
 // A Session sends replies ahead of a command's own.
@@ -116,10 +120,10 @@ func Commands() map[string]Func {
 // Queries returns the subcommands of PUBSUB, which are about the subscribers of all nodes.
 func Queries(f *Service) map[string]client.Func {
 	return map[string]client.Func{
-		"PUBSUB|CHANNELS":      client.Everywhere(f.listChannels(pubsub.Channel), client.Union),
+		"PUBSUB|CHANNELS":      f.confined.ownChannels(client.Everywhere(f.listChannels(pubsub.Channel), client.Union)),
 		"PUBSUB|NUMPAT":        client.Everywhere(f.listPatterns, count),
-		"PUBSUB|NUMSUB":        client.Everywhere(f.numSub(pubsub.Channel), client.Sum),
-		"PUBSUB|SHARDCHANNELS": client.Everywhere(f.listChannels(pubsub.ShardChannel), client.Union),
-		"PUBSUB|SHARDNUMSUB":   client.Everywhere(f.numSub(pubsub.ShardChannel), client.Sum),
+		"PUBSUB|NUMSUB":        f.confined.ownCounts(client.Everywhere(f.numSub(pubsub.Channel), client.Sum)),
+		"PUBSUB|SHARDCHANNELS": f.confined.ownChannels(client.Everywhere(f.listChannels(pubsub.ShardChannel), client.Union)),
+		"PUBSUB|SHARDNUMSUB":   f.confined.ownCounts(client.Everywhere(f.numSub(pubsub.ShardChannel), client.Sum)),
 	}
 }

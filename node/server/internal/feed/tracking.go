@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/internal/pressure"
@@ -145,7 +146,7 @@ func clientGetRedir(c *Client, _ [][]byte) resp.Value {
 // clientTracking turns tracking on or off for this connection. The table decides what it is
 // told; see package tracking.
 func clientTracking(c *Client, args [][]byte) resp.Value {
-	o, fail := c.all.parseTracking(args[3:])
+	o, fail := c.parseTracking(args[3:])
 	switch {
 	case fail.IsError():
 		return fail
@@ -165,12 +166,13 @@ func clientTracking(c *Client, args [][]byte) resp.Value {
 	c.conn.Gauges.BrokenRedirect.Store(false)
 	if !c.Tracking.On { // from then on the table reads it
 		c.Tracking.ID = c.conn.ID
+		c.Tracking.Databases = func() acl.Databases { return c.all.confined.databasesOf(c.conn) }
 	}
 	c.all.Tracked.Start(&c.Tracking, o, c.invalidate)
 	return resp.OK
 }
 
-func (f *Service) parseTracking(args [][]byte) (o tracking.Options, fail resp.Value) {
+func (c *Client) parseTracking(args [][]byte) (o tracking.Options, fail resp.Value) {
 	for ; len(args) > 0; args = args[1:] {
 		switch more := len(args) > 1; {
 		case resp.Is(args[0], "REDIRECT") && more:
@@ -181,7 +183,7 @@ func (f *Service) parseTracking(args [][]byte) (o tracking.Options, fail resp.Va
 				return o, errOneRedirect
 			case !ok:
 				return o, reply.NotInteger
-			case f.listener(id) == nil:
+			case !c.mayRedirect(id):
 				return o, errNoRedirect
 			}
 			o.Redirect = id
@@ -201,6 +203,12 @@ func (f *Service) parseTracking(args [][]byte) (o tracking.Options, fail resp.Va
 		}
 	}
 	return o, resp.Nil
+}
+
+// mayRedirect reports whether there is a client with an ID that this one may send its invalidations to.
+func (c *Client) mayRedirect(id int64) bool {
+	to := c.all.listener(id)
+	return to != nil && c.all.confined.mayRedirect(c.conn, to)
 }
 
 func clientTrackingInfo(c *Client, _ [][]byte) resp.Value {

@@ -147,18 +147,18 @@ func (h *Hub) deliver(m fsm.Message, number uint64, work *cost.Meter) bool {
 	if !work.Spend(n * pushSteps) {
 		return false
 	}
-	h.send(k, m.Channel, number, resp.Str(kind), resp.Str(m.Channel), resp.Str(m.Text))
+	h.send(k, m.Channel, m.Channel, number, resp.Str(kind), resp.Str(m.Channel), resp.Str(m.Text))
 	for _, pattern := range patterns {
-		h.send(Pattern, pattern, number, resp.Str("pmessage"), resp.Str(pattern), resp.Str(m.Channel), resp.Str(m.Text))
+		h.send(Pattern, pattern, m.Channel, number, resp.Str("pmessage"), resp.Str(pattern), resp.Str(m.Channel), resp.Str(m.Text))
 	}
 	return true
 }
 
 // send pushes a message to the subscribers of a name, except for those who came after it was
 // published. It needs the lock.
-func (h *Hub) send(k Kind, name string, number uint64, elems ...resp.Value) {
+func (h *Hub) send(k Kind, name, channel string, number uint64, elems ...resp.Value) {
 	for s, since := range h.names[k][name].each {
-		if since < number {
+		if since < number && (h.Withholds == nil || !h.Withholds(s, channel)) {
 			s.Push(resp.Value{Kind: resp.Push, Elems: elems})
 		}
 	}

@@ -32,6 +32,9 @@ type Subscriber interface {
 // A Hub knows the subscribers of this node. Its zero value has none; all methods may be
 // called from many goroutines.
 type Hub struct {
+	// Withholds reports whether a subscriber must not get the messages of a channel. It may be nil, and is set before use.
+	Withholds func(to Subscriber, channel string) bool
+
 	mu      sync.RWMutex
 	names   [Kinds]map[string]subscribers
 	most    [Kinds]int   // names that each map has had

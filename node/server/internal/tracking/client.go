@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -29,6 +30,9 @@ type Client struct {
 	On      bool
 	Caching bool // CLIENT CACHING was called for the next command
 
+	// Databases returns those whose keys the client may be told of; nil for all. The session sets it before Start.
+	Databases func() acl.Databases
+
 	keys       map[string]bool // that it is to be told of
 	expected   []uint64        // see Table.Expect; its session alone changes it
 	invalidate func(keys resp.Value)
@@ -37,6 +41,13 @@ type Client struct {
 // Wants reports whether the client is to be told of the keys of the read at hand.
 func (c *Client) Wants() bool {
 	return c.On && !c.Broadcast && (!c.OptIn || c.Caching) && (!c.OptOut || !c.Caching)
+}
+
+func (c *Client) databases() acl.Databases {
+	if c.Databases == nil {
+		return acl.Databases{}
+	}
+	return c.Databases()
 }
 
 // ignores reports whether the client is spared the changes of a writer.

@@ -3,5 +3,6 @@
 //
 // Each node tells its own clients, as it applies what any client of any node wrote, so it
 // does not matter who leads. The invariant: a client is told of a change before any
-// client can read it. Names count whatever the database, as in Redis.
+// client can read it. Names count whatever the database, as in Redis, except that a
+// client hears nothing of databases that its user is kept from.
 package tracking

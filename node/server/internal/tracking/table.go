@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -49,7 +50,7 @@ func (t *Table) Start(c *Client, o Options, invalidate func(keys resp.Value)) {
 		o.Prefixes = []string{""}
 	}
 	slices.Sort(o.Prefixes)
-	*c = Client{Options: o, ID: c.ID, On: true, keys: c.keys, expected: c.expected, invalidate: invalidate}
+	*c = Client{Options: o, ID: c.ID, Databases: c.Databases, On: true, keys: c.keys, expected: c.expected, invalidate: invalidate}
 	if o.Broadcast {
 		t.broadcastTo[c] = true
 	}
@@ -154,34 +155,52 @@ func (t *Table) Changed(signals []fsm.Signal) {
 		t.invalidateAll()
 		return
 	}
-	writers := map[string]int64{} // of the changed keys; 0 for several
+	changes := map[string]change{} // by key
 	for _, s := range signals {
 		if s.Reader != 0 {
 			for c := range t.expected[s.Reader] {
-				t.add(c, s.Key)
+				if c.databases().Has(s.DB) {
+					t.add(c, s.Key)
+				}
 			}
 			continue
 		}
 		for c := range t.readers[s.Key] {
-			if !c.ignores(s.Writer) {
+			if !c.ignores(s.Writer) && c.databases().Has(s.DB) {
 				c.invalidate(resp.Strs(s.Key))
 				t.remove(c, s.Key)
 			}
 		}
 		if len(t.broadcastTo) > 0 {
-			if other, again := writers[s.Key]; again && other != s.Writer {
-				s.Writer = 0
-			}
-			writers[s.Key] = s.Writer
+			note(changes, s)
 		}
 	}
-	t.broadcast(writers)
+	t.broadcast(changes)
+}
+
+// A change is what an entry has done to the keys of one name.
+type change struct {
+	writer int64 // 0 for several
+	in     acl.Databases
+}
+
+func note(changes map[string]change, s fsm.Signal) {
+	c, again := changes[s.Key]
+	switch {
+	case !again:
+		c = change{s.Writer, acl.NoDatabases()}
+	case c.writer != s.Writer:
+		c.writer = 0
+	}
+	c.in = c.in.With(s.DB)
+	changes[s.Key] = c
 }
 
 // broadcast tells clients of the changed keys that have their prefixes. It needs the lock.
-func (t *Table) broadcast(writers map[string]int64) {
-	keys := slices.Sorted(maps.Keys(writers))
+func (t *Table) broadcast(changes map[string]change) {
+	keys := slices.Sorted(maps.Keys(changes))
 	for c := range t.broadcastTo {
+		own := c.databases()
 		for _, prefix := range c.Prefixes {
 			from, _ := slices.BinarySearch(keys, prefix)
 			var told []string
@@ -189,7 +208,7 @@ func (t *Table) broadcast(writers map[string]int64) {
 				if !strings.HasPrefix(key, prefix) {
 					break
 				}
-				if !c.ignores(writers[key]) {
+				if changed := changes[key]; !c.ignores(changed.writer) && own.Overlaps(changed.in) {
 					told = append(told, key)
 				}
 			}

@@ -33,15 +33,23 @@ type celeryChords map[string][]chordKey
 func findChords(c *wire.Client) (celeryChords, error) {
 	return wire.Once(c, chordKey{}, func() (all celeryChords, err error) {
 		defer c.Use(0)()
-		for all = (celeryChords{}); c.DB < wire.MaxDatabases && err == nil; c.DB++ {
-			err = c.EachKey("*"+chordPrefix+"*", func(key string) error {
+		used, err := c.Databases()
+		if err != nil {
+			return nil, err
+		}
+		all = celeryChords{}
+		for _, c.DB = range used {
+			err := c.EachKey("*"+chordPrefix+"*", func(key string) error {
 				_, id, _ := strings.Cut(key, chordPrefix)
 				id, _, _ = strings.Cut(id, ".")
 				all[id] = append(all[id], chordKey{db: c.DB, name: key})
 				return nil
 			})
+			if err != nil && !wire.DeniedDatabase(err) {
+				return all, err
+			}
 		}
-		return all, err
+		return all, nil
 	})
 }
 
