@@ -50,6 +50,9 @@ func ParseURL(s string) (*Origin, error) {
 // Options returns how the server is reached.
 func (o *Origin) Options() redis.Options { return *o.options }
 
+// Skips reports whether the URL names another database.
+func (o *Origin) Skips(db int) bool { return o.db != allDatabases && o.db != db }
+
 // At returns the Origin with another address, for another shard.
 func (o *Origin) At(addr string) *Origin {
 	options := *o.options

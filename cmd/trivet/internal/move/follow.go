@@ -82,6 +82,9 @@ func (f *Follow) Look(ctx context.Context, cluster *Side) (*change.Plan, error) 
 	if err := f.checkSource(ctx); err != nil {
 		return nil, err
 	}
+	if err := f.cluster.checkDatabases(ctx, f.source.used()); err != nil {
+		return nil, err
+	}
 	condition, err := f.weighData(ctx)
 	if err != nil {
 		return nil, err

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -49,32 +50,34 @@ func (m *Import) Look(ctx context.Context, cluster *Side) (*change.Plan, error) 
 		return nil, fmt.Errorf("%v follows %s, and is read-only: import there, or first run trivet promote", m.cluster, m.cluster.primary)
 	}
 	p.found(m.cluster.facts)
-	if m.Preview {
-		return &p.Plan, m.preview(ctx)
-	}
-	if m.Replace && m.Again != nil && m.cluster.keys != 0 {
+	if m.Again != nil {
 		if err := m.checkFile(ctx); err != nil {
 			return nil, err
 		}
+	}
+	m.Source = fittingSource{m.Source, m.cluster, map[int]bool{}}
+	if m.Preview {
+		return &p.Plan, m.preview(ctx)
 	}
 	p.Act = m.copy
 	return &p.Plan, nil
 }
 
-// checkFile reads a file to its checksum, so that damaged values overwrite no good ones.
+// checkFile reads a file to its checksum, so that the cluster has its databases, and damaged values overwrite no good ones.
 func (m *Import) checkFile(ctx context.Context) error {
 	file, err := m.Again()
 	if err != nil {
 		return err
 	}
 	defer file.Close()
-	for err == nil && ctx.Err() == nil {
-		_, err = file.Next(ctx)
-	}
-	if err == io.EOF || err == nil {
+	used, err := databasesIn(ctx, file)
+	switch {
+	case ctx.Err() != nil:
 		return ctx.Err()
+	case err != io.EOF && m.Replace && !m.Preview && m.cluster.keys != 0:
+		return fmt.Errorf("%w\nTo save what can be read, import the file without --replace, or into an empty cluster", err)
 	}
-	return fmt.Errorf("%w\nTo save what can be read, import the file without --replace, or into an empty cluster", err)
+	return m.cluster.checkDatabases(ctx, used) // the import meets any other error again
 }
 
 // origins returns the servers to read.
@@ -90,6 +93,9 @@ func (m *Import) origins(ctx context.Context) (all []*ingest.Origin, _ error) {
 	}
 	if server.follows && !server.trivet && server.state != "" && !server.up() && !server.shard {
 		m.plan.warn("%v is a replica whose link is down, so it may lack writes of its primary, %s.", server, server.primary)
+	}
+	if err := m.cluster.checkDatabases(ctx, slices.DeleteFunc(server.used(), m.Origin.Skips)); err != nil {
+		return nil, err
 	}
 	if server.trivet {
 		m.weighJobs(ctx, server)
