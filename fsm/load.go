@@ -164,6 +164,7 @@ func decodeParts(tx *Tx, space keyspace.Space, how []byte) (_ *State, fail resp.
 		return nil, resp.Nil
 	case !tx.Has(level.NewerValues) && from.holds((*keyspace.Object).HasNewerValue),
 		!tx.Has(level.NewestValues) && (from.store.Functions.Len(true) > 0 || from.holds(isExtendedStream)),
+		!tx.Has(level.UserDatabases) && from.store.Users.AnyConfined(),
 		!tx.Has(level.MoreDatabases) && from.Settings().Databases() > FirstDatabases,
 		!tx.Has(level.DatabaseQuotas) && from.Settings().Quotas() != nil:
 		return nil, errLoadLevel
