@@ -29,8 +29,12 @@ type Config struct {
 	Name             string        // of the node, unique in the cluster
 	Machine          string        // that the node runs on; nodes with the same one fail together
 	DataDir          string        // where all is stored
-	Redis            string        // host:port to listen on for Redis clients
-	Classic          string        // host:port to listen on for clients of the classic protocol
+	Redis            string        // host:port to listen on for Redis clients, or Off
+	RedisTLS         string        // the same for those with TLS; then Redis has none
+	Sentinel         string        // host:port to listen on for Sentinel clients
+	SentinelAuth     string        // whether their questions need a login: yes or no
+	SentinelTLS      string        // whether they speak TLS: yes or no
+	Classic          string        // host:port to listen on for clients of the classic protocol, or Off
 	ClassicDialect   string        // Article or SimpleDB
 	Peer             string        // host:port to listen on for other nodes
 	Gossip           string        // host:port to listen on for gossip, UDP and TCP
@@ -39,6 +43,8 @@ type Config struct {
 	Profiles         string        // host:port to listen on for profiles
 	Advertise        string        // host by which clients and other nodes reach this one
 	Announce         string        // host:port that clients are told to reach the Redis port at
+	AnnounceTLS      string        // the same for RedisTLS
+	AnnounceSentinel string        // and for Sentinel
 	Join             []string      // gossip addresses, host:port; a DNS name means all its addresses
 	BootstrapExpect  int           // start a cluster once so many fresh nodes see one another; 0 for never
 	OnFollower       string        // what a follower does with writes: Auto, Redirect or Forward
@@ -61,7 +67,7 @@ type Config struct {
 	ProtectedMode    string        // yes or no
 	Password         string        // of the default user, until an ACL SETUSER speaks of its passwords
 	PasswordFiles    []string      // in place of Password
-	TLS              Certificate   // that Redis and classic clients are shown, who must speak TLS then
+	TLS              Certificate   // that clients are shown; see clientPorts for which
 	TLSAuthClients   string        // whether these must show one too, of the authority TLS.CA: no, optional or yes
 	PeerTLS          Certificate   // for both sides of the links between nodes, which need all three files
 	PeerSecret       string        // what all nodes of the cluster know and prove to each other
@@ -128,7 +134,9 @@ func (c *Config) setDefaults() {
 	if c.Name == "" {
 		c.Name, _ = os.Hostname()
 	}
-	c.Announce = bracketIPv6(c.Announce)
+	for _, addr := range []*string{&c.Announce, &c.AnnounceTLS, &c.AnnounceSentinel} {
+		*addr = bracketIPv6(*addr)
+	}
 	c.ElectionTimeout = cmp.Or(c.ElectionTimeout, c.HeartbeatTimeout)
 	if c.Profiles != "" && !strings.Contains(c.Profiles, ":") {
 		c.Profiles = ":" + c.Profiles
@@ -163,6 +171,7 @@ func (c *Config) Validate() error {
 	if c.BootstrapExpect == 0 && len(c.Join) == 0 {
 		faults = append(faults, errors.New("neither join nor bootstrap-expect is given: the node could never become a member; use bootstrap-expect 1 for a cluster of one"))
 	}
+	faults = append(faults, c.portConflicts()...)
 	files, err := openFiles(c)
 	if err := errors.Join(append(faults, err)...); err != nil {
 		return err

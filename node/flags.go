@@ -56,7 +56,11 @@ func (f Flag) of(kind string) Flag {
 
 // newChoice declares a Flag that has one of the values.
 func newChoice(field *string, name, def, help string, values ...string) Flag {
-	f := newFlag(field, name, def, help, oneOf(values...))
+	check := oneOf(values...)
+	if def == "" { // the default depends on other flags
+		check = optional(check)
+	}
+	f := newFlag(field, name, def, help, check)
 	f.Choices = values
 	return f
 }
@@ -119,14 +123,18 @@ func (c *Config) nodeFlags() []Flag {
 				between(c.HeartbeatTimeout, maxTimeout, fmt.Sprintf("use heartbeat-timeout, %v, to %v", c.HeartbeatTimeout, maxTimeout))),
 		),
 		group("Addresses",
-			newFlag(&c.Redis, "redis", "127.0.0.1:6379", "listen address for Redis clients", checkAddress).of("listener"),
-			newFlag(&c.Classic, "classic", "127.0.0.1:31337", "listen address for clients of the classic protocol", checkAddress).of("listener"),
+			newFlag(&c.Redis, "redis", "127.0.0.1:6379", "listen address for Redis clients; off leaves only --redis-tls", orOff(checkAddress)).of("listener"),
+			newFlag(&c.RedisTLS, "redis-tls", "", "listen address for Redis clients with TLS; --redis and --classic then stay without TLS (default: none)", optional(orOff(checkAddress))).of("listener"),
+			newFlag(&c.Sentinel, "sentinel", "", "listen address for a port that presents itself as a Sentinel and serves no data, usually 26379 (default: none)", optional(orOff(checkAddress))).of("listener"),
+			newFlag(&c.Classic, "classic", "127.0.0.1:31337", "listen address for clients of the classic protocol, or off", orOff(checkAddress)).of("listener"),
 			newChoice(&c.ClassicDialect, "classic-dialect", Article, "protocol on the classic port: article for the classic protocol, or simpledb for the simpledb server's variant; simpledb clients are always forwarded, regardless of --on-follower", Article, SimpleDB),
 			newFlag(&c.Peer, "peer", "127.0.0.1:7379", "listen address for other nodes", checkAddress).of("listener"),
 			newFlag(&c.Gossip, "gossip", "127.0.0.1:7946", "listen address for gossip, over UDP and TCP", checkAddress).of("listener"),
 			newFlag(&c.HTTP, "http", "127.0.0.1:8379", "listen address for the console, /livez, /readyz, /metrics and /status", checkAddress).of("listener"),
 			newFlag(&c.Advertise, "advertise", "", "host that clients and other nodes use to reach this node, preferably a stable DNS name (default: each listener's own host)", checkHost),
 			newFlag(&c.Announce, "announce", "", "host:port of the Redis port as reported to clients by MOVED, CLUSTER, SENTINEL, ROLE and INFO, if it differs from the advertised address (default: none)", optional(checkAnnounced)),
+			newFlag(&c.AnnounceTLS, "announce-tls", "", "the same for --redis-tls (default: its own port, at the host of --announce or else the advertised one)", optional(checkAnnounced)),
+			newFlag(&c.AnnounceSentinel, "announce-sentinel", "", "the same for --sentinel (default: its own port, at the host of --announce or else the advertised one)", optional(checkAnnounced)),
 		),
 		group("Limits",
 			newFlag(&c.MaxClients, "max-clients", 10000, "maximum number of client connections; further connections get an error; CONFIG SET maxclients overrides it", between(1, math.MaxInt, "use 1 or more")),
@@ -173,10 +181,12 @@ func (c *Config) securityFlags() []Flag {
 			newListFlag(&c.PasswordFiles, "password-file", "files of client passwords, one per line, any of which is accepted; a line that starts with # and a space is a comment; reloaded when they change; a missing file counts as empty (default: none)"),
 			newFlag(&c.UsersFile, "users-file", "", "file of users, one per line in the format of ACL LIST: user joe on >secret ~* +@read; must be the same on all nodes; reloaded when it changes (default: none)"),
 			newChoice(&c.ProtectedMode, "protected-mode", "yes", "yes refuses clients from other machines while the default user has no password, no accepts them; CONFIG SET protected-mode overrides it", "yes", "no"),
-			newFlag(&c.TLS.Cert, "tls-cert-file", "", "certificate for client connections, which then must use TLS; reloaded when it changes (default: none, TLS is off)"),
+			newFlag(&c.TLS.Cert, "tls-cert-file", "", "certificate for client connections, which then must use TLS, unless --redis-tls gives it a port of its own; reloaded when it changes (default: none, TLS is off)"),
 			newFlag(&c.TLS.Key, "tls-key-file", "", "private key for --tls-cert-file (default: none)"),
 			newFlag(&c.TLS.CA, "tls-ca-cert-file", "", "CA certificate for verifying client certificates (default: none)"),
 			newChoice(&c.TLSAuthClients, "tls-auth-clients", "no", "whether clients must present a certificate: no, optional (verified if presented) or yes", "no", "optional", "yes"),
+			newChoice(&c.SentinelAuth, "sentinel-auth", "no", "whether clients of --sentinel must log in to ask for addresses: yes or no; commands such as SENTINEL FAILOVER always need a login", "yes", "no"),
+			newChoice(&c.SentinelTLS, "sentinel-tls", "", "whether --sentinel uses TLS: yes or no; it gives out the Redis port of the same kind if this node has both (default: the same as --redis, and yes if that is off)", "yes", "no"),
 		),
 		group("Security between nodes",
 			newFlag(&c.PeerSecretFile, "peer-secret-file", "", "file with the shared secret that nodes use to authenticate each other, preferably from \"trivet secret\"; with several secrets, one per line, the node tries them in order and accepts all; reloaded when it changes (default: none; on loopback, a secret is derived from the password)"),
@@ -194,6 +204,16 @@ func (c *Config) securityFlags() []Flag {
 func optional(check func(string) error) func(string) error {
 	return func(s string) error {
 		if s == "" {
+			return nil
+		}
+		return check(s)
+	}
+}
+
+// orOff leaves Off alone.
+func orOff(check func(string) error) func(string) error {
+	return func(s string) error {
+		if s == Off {
 			return nil
 		}
 		return check(s)
@@ -262,7 +282,7 @@ func checkHost(s string) error {
 
 func checkAnnounced(s string) error {
 	if host, _, _ := net.SplitHostPort(s); host == "" || checkAddress(s) != nil {
-		return errors.New("use host:port, where clients reach the redis port")
+		return errors.New("use host:port, where clients reach the port")
 	}
 	return nil
 }

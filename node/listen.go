@@ -4,55 +4,121 @@ import (
 	"cmp"
 	"crypto/tls"
 	"fmt"
+	"log/slog"
 	"net"
 	"os"
 	"path/filepath"
 	"strings"
 
 	"github.com/trivetdb/trivet/node/internal/web"
+	"github.com/trivetdb/trivet/node/server"
 	"github.com/trivetdb/trivet/transport"
 )
 
 // addresses are where others reach this node, as host:port.
-type addresses struct{ redis, classic, peer, http string }
+type addresses struct {
+	redis, classic, peer, http string
+	ports                      server.Ports
+}
+
+// add notes the address of a port. The main Redis port must come first.
+func (a *addresses) add(p server.Port, addr string) {
+	switch {
+	case p.Classic:
+		a.classic = addr
+	case p.Sentinel && p.TLS:
+		a.ports.SentinelTLS = addr
+	case p.Sentinel:
+		a.ports.SentinelPlain = addr
+	case p.TLS:
+		a.ports.RedisTLS = addr
+	default:
+		a.ports.RedisPlain = addr
+	}
+	a.redis = cmp.Or(a.redis, addr)
+}
 
 // listeners are the ports for clients and probes.
 type listeners struct {
-	redis, classic, http net.Listener
-	profiles             net.Listener // may be nil
-	advertised           addresses
+	clients    []clientListener // in the order of Config.clientPorts
+	http       net.Listener
+	profiles   net.Listener // may be nil
+	advertised addresses
+	bound      []slog.Attr // where each listens, by the name of its flag
+}
+
+type clientListener struct {
+	net.Listener
+	port server.Port
 }
 
 // listen opens the ports, and has onClose close them.
 func listen(c *Config, onClose func(func())) (l listeners, err error) {
-	for _, p := range []struct {
-		name, addr string
-		to         *net.Listener
-		advertised *string
-	}{
-		{"redis", c.Redis, &l.redis, &l.advertised.redis},
-		{"classic", c.Classic, &l.classic, &l.advertised.classic},
-		{"http", c.HTTP, &l.http, &l.advertised.http},
-		{"pprof", c.Profiles, &l.profiles, new(string)},
-	} {
-		if p.addr == "" {
-			continue
-		}
-		ln, err := c.Host.Listen("tcp", p.addr)
+	open := func(flag, addr string) (net.Listener, error) {
+		ln, err := c.Host.Listen("tcp", addr)
 		if err != nil {
-			return l, listenError(p.name, p.addr, err)
+			return nil, listenError(flag, addr, err)
 		}
 		onClose(func() { ln.Close() })
-		*p.to, *p.advertised = ln, c.advertised(p.addr, ln.Addr())
+		l.bound = append(l.bound, slog.String(flag, ln.Addr().String()))
+		return ln, nil
 	}
-	l.redis, l.classic = transport.DirectListener(l.redis), transport.DirectListener(l.classic)
+	for _, p := range c.clientPorts() {
+		ln, err := open(p.Name, p.listen)
+		if err != nil {
+			return l, err
+		}
+		l.addClients(c, p, ln)
+	}
+	if l.http, err = open("http", c.HTTP); err != nil {
+		return l, err
+	}
+	l.advertised.http = c.advertised(c.HTTP, l.http.Addr())
 	if certs := c.files.clients; certs != nil {
-		l.redis = tls.NewListener(l.redis, certs.ServerConfig())
-		l.classic = tls.NewListener(l.classic, certs.ServerConfig())
 		l.http = web.AllowTLS(l.http, certs.ServerConfig())
 	}
-	l.advertised.redis = cmp.Or(c.Announce, l.advertised.redis)
-	return l, nil
+	if c.Profiles != "" {
+		l.profiles, err = open("pprof", c.Profiles)
+	}
+	return l, err
+}
+
+// addClients takes the listener of a port.
+func (l *listeners) addClients(c *Config, p clientPort, ln net.Listener) {
+	addr := c.advertised(p.listen, ln.Addr())
+	if !p.Classic {
+		p.Addr = ln.Addr().String()
+		addr = cmp.Or(p.announce, atHostOf(c.Announce, addr))
+	}
+	l.advertised.add(p.Port, addr)
+	ln = transport.DirectListener(ln)
+	if p.TLS {
+		ln = tls.NewListener(ln, c.files.clients.ServerConfig())
+	}
+	l.clients = append(l.clients, clientListener{ln, p.Port})
+}
+
+// atHostOf returns addr with the host of other, unless that is "".
+func atHostOf(other, addr string) string {
+	host, _, errHost := net.SplitHostPort(other)
+	_, port, errPort := net.SplitHostPort(addr)
+	if errHost != nil || errPort != nil {
+		return addr
+	}
+	return net.JoinHostPort(host, port)
+}
+
+// main returns the main Redis port.
+func (l *listeners) main() server.Port { return l.clients[0].port }
+
+// classicAddr returns where the classic port listens, or "" if it is off.
+func (l *listeners) classicAddr() string {
+	for _, c := range l.clients {
+		if c.port.Classic {
+			return c.Addr().String()
+		}
+	}
+	return ""
 }
 
 // bracketIPv6 turns fd00::1:30370 into [fd00::1]:30370. Kubernetes expands $(HOST_IP):30370 that

@@ -3,6 +3,8 @@ package node
 import (
 	"context"
 	"errors"
+	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/trivetdb/trivet/node/internal/audit"
@@ -26,6 +28,7 @@ type Node struct {
 	lifecycle
 	cfg       Config
 	addresses addresses
+	bound     []slog.Attr // see listeners
 	metrics   *metrics
 	site      *site // probes, metrics and the console
 
@@ -94,7 +97,7 @@ func openNode(cfg Config) (_ *Node, err error) {
 	if err != nil {
 		return nil, err
 	}
-	n.addresses = listeners.advertised
+	n.addresses, n.bound = listeners.advertised, listeners.bound
 	n.site = openSite(&cfg, listeners, n.metrics.registry, &n.lifecycle)
 	if err := n.openStore(); err != nil {
 		return nil, err
@@ -122,6 +125,11 @@ func openNode(cfg Config) (_ *Node, err error) {
 
 // Addr returns where Redis clients reach the node.
 func (n *Node) Addr() string { return n.addresses.redis }
+
+// Listening returns the address that each open port is bound to, by the name of its flag. Others may be told different ones.
+func (n *Node) Listening() []slog.Attr {
+	return slices.Concat(n.bound, []slog.Attr{slog.String("peer", n.links.mux.Addr().String())})
+}
 
 // Serves reports whether the node can serve clients, as /readyz does.
 func (n *Node) Serves() bool { return n.site.ready() }

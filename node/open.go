@@ -86,7 +86,7 @@ func (n *Node) openFront(l listeners) {
 		Linearizable: c.Reads == Linearizable, SimpleDB: c.ClassicDialect == SimpleDB,
 		Name: c.Name, FirstID: int64(n.dir.Identity().ID>>44) << 32, // JavaScript can represent it
 		Version: c.Version, RunID: server.NodeID(n.links.id), Log: c.Log, Registerer: n.metrics.registry,
-		RedisAddr: l.redis.Addr().String(), ClassicAddr: l.classic.Addr().String(), TLS: c.files.clients != nil,
+		RedisAddr: l.main().Addr, TLS: l.main().TLS, ClassicAddr: l.classicAddr(),
 		RedisVersion: c.RedisVersion, Queues: &n.queueHistory, Catalog: n.catalog, Feeder: n.external, Probe: n.external.probe, Views: n.views,
 		OnSlow: func(c stats.SlowCommand) { n.telemetry.Slow(c) }, // it is opened after the front
 	})
@@ -240,17 +240,18 @@ func (n *Node) start(l listeners) (err error) {
 	}
 	warnOfOpenPeerPort(&n.cfg, n.tasks)
 
-	n.serve("redis", l.redis, false)
-	n.serve("classic", l.classic, true)
+	for _, c := range l.clients {
+		n.serve(c.port.Name, c.Listener, c.port)
+	}
 	if socket := listenOnSocket(&n.cfg); socket != nil {
 		n.onClose(func() { socket.Close() })
-		n.serve("socket", socket, false)
+		n.serve("socket", socket, n.front.LocalPort())
 	}
 	n.site.attach(n.status, n.front)
 	return nil
 }
 
 // serve accepts clients on a listener.
-func (n *Node) serve(name string, l net.Listener, classic bool) {
-	n.tasks.Go(func(context.Context) { n.listenerEnded(name, n.front.Serve(l, classic)) })
+func (n *Node) serve(name string, l net.Listener, port server.Port) {
+	n.tasks.Go(func(context.Context) { n.listenerEnded(name, n.front.Serve(l, port)) })
 }

@@ -73,7 +73,8 @@ func (s *site) close() {
 func (s *site) hosts() []string {
 	own, _ := os.Hostname()
 	announced, _, _ := net.SplitHostPort(s.cfg.Announce)
-	hosts := slices.Concat(s.cfg.HTTPHosts, []string{own, s.cfg.Name, s.cfg.Advertise, announced})
+	announcedTLS, _, _ := net.SplitHostPort(s.cfg.AnnounceTLS)
+	hosts := slices.Concat(s.cfg.HTTPHosts, []string{own, s.cfg.Name, s.cfg.Advertise, announced, announcedTLS})
 	return slices.DeleteFunc(hosts, func(host string) bool { return host == "" })
 }
 

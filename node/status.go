@@ -74,7 +74,7 @@ func (r *reporter) self() peer.Status {
 	return peer.Status{
 		Member: server.Member{
 			Name: r.cfg.Name, ID: r.group.ID(), Role: p.Role, Voter: listed.Voter, Alive: true, Term: p.Term, Applied: r.replica.Applied(),
-			Peer: r.addresses.peer, Redis: r.addresses.redis, Classic: r.addresses.classic, HTTP: r.addresses.http,
+			Peer: r.addresses.peer, Redis: r.addresses.redis, Classic: r.addresses.classic, HTTP: r.addresses.http, Ports: r.addresses.ports,
 			Version: r.cfg.Version, Machine: cmp.Or(r.cfg.Machine, thisMachine()), Level: r.replica.Level(), NewestLevel: r.membership.ClaimedLevel(),
 			DiskFull: r.disk.Full(), JobsHeld: r.admission.HoldsJobs(), SharedHosts: strings.Join(r.admission.SharedHosts(), ", "),
 			UnlistedHosts: strings.Join(r.admission.UnlistedHosts(), ", "), BusyMillis: r.replica.Busy().Milliseconds(), Usage: r.usage(),
@@ -117,7 +117,7 @@ func (r *reporter) local() server.Status {
 	self.Lag, _ = r.health.Lag()
 	s := server.Status{
 		Member: self.Member, Removed: r.membership.Removed(), Cluster: r.dir.Identity().Cluster, Strangers: r.membership.Strangers(), Rejection: r.membership.Rejection(),
-		LeaderID: string(to.ID), LeaderRedis: leader.Redis, LeaderChange: r.group.Leaders().Changes(),
+		LeaderID: string(to.ID), LeaderRedis: leader.Redis, LeaderPorts: leader.Ports, LeaderChange: r.group.Leaders().Changes(),
 		CommitIndex: r.group.CommitIndex(), LastIndex: self.LastIndex, LastTerm: self.LastTerm, FirstIndex: first,
 		SnapshotAt: r.group.Progress().SnapshotIndex, LogBytes: r.dir.LogBytes(), Unsaved: r.replica.Unsaved(),
 		LastContact: self.Contact, Peers: max(0, len(r.group.Members())-1),
@@ -229,7 +229,7 @@ func (r *reporter) recall(m peer.Member) server.Member {
 	s, _ := r.links.peers.Last(m.ID)
 	return server.Member{
 		Name: m.Name, ID: m.ID, Peer: m.Addr, Displaced: r.links.peers.Displaced(m.ID),
-		Redis: s.Redis, Classic: s.Classic, HTTP: s.HTTP, Version: s.Version, Machine: s.Machine, NewestLevel: s.NewestLevel,
+		Redis: s.Redis, Classic: s.Classic, HTTP: s.HTTP, Ports: s.Ports, Version: s.Version, Machine: s.Machine, NewestLevel: s.NewestLevel,
 		SnapshotTime: s.SnapshotTime, BackupTime: s.BackupTime,
 	}
 }

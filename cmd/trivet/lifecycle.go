@@ -112,10 +112,10 @@ func kill(n *node.Node) {
 	}
 }
 
-// reportStart logs where the node can be reached, and when it is ready.
+// reportStart logs where the node listens, and when it is ready.
 func reportStart(ctx context.Context, n *node.Node, log *slog.Logger) {
-	began, s := time.Now(), n.Status()
-	log.Info("listening", "redis", s.Redis, "classic", s.Classic, "peer", s.Peer, "http", s.HTTP)
+	began := time.Now()
+	log.LogAttrs(ctx, slog.LevelInfo, "listening", append(n.Listening(), slog.String("advertised", n.Addr()))...)
 	for !n.Serves() {
 		select {
 		case <-ctx.Done():

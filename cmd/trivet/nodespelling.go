@@ -21,11 +21,7 @@ func canonicalize(cfg *node.Config) {
 		case f.Kind == "size":
 			*text = canonicalSize(*text)
 		case f.Kind == "listener":
-			// --redis takes redis://host:port, and --http takes http://host:port.
-			if rest, ok := strings.CutPrefix(*text, f.Name+"://"); ok && !strings.ContainsAny(rest, "@?") {
-				*text = strings.TrimSuffix(rest, "/")
-			}
-			*text = input.ListenAddress(*text, portOf(f.Default.(string)))
+			*text = canonicalListener(f, *text)
 		}
 	}
 	var join []string
@@ -39,6 +35,24 @@ func canonicalize(cfg *node.Config) {
 		}
 	}
 	cfg.Join = join
+}
+
+// usualPorts complete an address without a port, for listeners that are closed by default.
+var usualPorts = map[string]string{"redis-tls": "6380", "sentinel": "26379"}
+
+// canonicalListener also takes the port's URL, such as redis://host:port for --redis, and any word for "no" as node.Off.
+func canonicalListener(f node.Flag, text string) string {
+	if on, ok := input.Bool(text); ok && !on && strings.TrimSpace(text) != "0" { // 0 is any free port
+		return node.Off
+	}
+	scheme := f.Name
+	if scheme == "redis-tls" {
+		scheme = "rediss"
+	}
+	if rest, ok := strings.CutPrefix(text, scheme+"://"); ok && !strings.ContainsAny(rest, "@?") {
+		text = strings.TrimSuffix(rest, "/")
+	}
+	return input.ListenAddress(text, cmp.Or(portOf(f.Default.(string)), usualPorts[f.Name]))
 }
 
 // portOf returns the port of host:port, or "".

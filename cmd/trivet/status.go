@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -118,9 +119,17 @@ func membersTable(members []server.Member) display.Table {
 			t.Add(m.Name, "unreachable", display.YesNo(m.Voter), "-", "-", "-", "-", "-", "-", "-", "-", "-")
 			continue
 		}
-		t.Add(m.Name, m.Role, display.YesNo(m.Voter), m.Lag, m.Version, m.Level, m.NewestLevel, m.Term, m.Applied, m.Redis, m.Classic, m.HTTP)
+		t.Add(m.Name, m.Role, display.YesNo(m.Voter), m.Lag, m.Version, m.Level, m.NewestLevel, m.Term, m.Applied, redisPorts(m), cmp.Or(m.Classic, "off"), m.HTTP)
 	}
 	return t
+}
+
+// redisPorts shows a member's Redis address, followed by the one with TLS if it has two.
+func redisPorts(m server.Member) string {
+	if m.RedisPlain == "" || m.RedisTLS == "" {
+		return m.Redis
+	}
+	return m.RedisPlain + ",rediss://" + m.RedisTLS
 }
 
 // storageTable shows where each member keeps its data. A dash stands for a figure that does not

@@ -14,6 +14,9 @@ const maxApplyWait = time.Second
 // awaitWrites waits for the writes that this node has acknowledged, or any node, and for their messages. A write is
 // answered before a follower applies it.
 func (s *session) awaitWrites(anyNode bool) {
+	if s.Sentinel { // it shows nothing of them
+		return
+	}
 	ctx, cancel := context.WithTimeout(s.Ctx, maxApplyWait)
 	defer cancel()
 	if wait := s.srv.opts.AwaitAcknowledged; wait != nil {

@@ -4,6 +4,7 @@ import "github.com/trivetdb/trivet/node/internal/backend"
 
 // The contract between a node and its server. Package node/internal/backend explains each type.
 type (
+	Ports         = backend.Ports
 	Backend       = backend.Backend
 	Place         = backend.Place
 	Feeder        = backend.Feeder

@@ -59,7 +59,7 @@ func TestWritesKeepTheirMemory(t *testing.T) {
 	withTightMemory(t, func(t *testing.T, f *fixture) {
 		const size = maxGroupBytes / 2 // so it is not submitted yet
 		near, far := net.Pipe()
-		s := newSession(f.Server, near, false)
+		s := newSession(f.Server, near, plainPort(false))
 		defer s.release()
 		s.grants.Admit()
 		go io.WriteString(far, encoded("LPUSH", "q", job[:size]))

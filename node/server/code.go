@@ -86,6 +86,9 @@ func (s *Server) bind() []localFunc {
 
 // local calls the function of a Local row.
 func (s *session) local(r *command.Row, args [][]byte) resp.Value {
+	if s.Sentinel {
+		return s.srv.sentinel.funcs[r.Index](s, args)
+	}
 	return s.srv.funcs[r.Index](s, args)
 }
 

@@ -100,11 +100,11 @@ func hello(s *session, args [][]byte) resp.Value {
 		}
 	}
 	if o.user != nil {
-		if v := s.grants.Authenticate(args[0], o.user, o.password); v.IsError() {
+		if v := s.grants.Authenticate(args[0], o.user, o.password); v.IsError() && !ignoresLogin(&s.Port, o.user, v) {
 			return v
 		}
 	}
-	if !s.Who.Authed && !s.grants.Admit() {
+	if !s.Who.Authed && !s.grants.Admit() && !s.Public {
 		return errHelloNoAuth
 	}
 	s.Set(func(who *client.Identity) {
@@ -125,13 +125,17 @@ func (s *session) greeting() resp.Value {
 	if s.srv.opts.Backend.Leads() {
 		role = "master"
 	}
-	return resp.Dict(
+	v := resp.Dict(
 		resp.Str("server"), resp.Str("redis"),
 		resp.Str("version"), resp.Str(s.srv.opts.RedisVersion),
 		resp.Str("proto"), resp.Int(proto),
 		resp.Str("id"), resp.Int(s.ID),
-		resp.Str("mode"), resp.Str(s.srv.info.Mode()),
-		resp.Str("role"), resp.Str(role),
-		resp.Str("modules"), resp.List(),
 	)
+	if s.Sentinel { // which has no role
+		v.Elems = append(v.Elems, resp.Str("mode"), resp.Str("sentinel"))
+	} else {
+		v.Elems = append(v.Elems, resp.Str("mode"), resp.Str(s.srv.info.Mode()), resp.Str("role"), resp.Str(role))
+	}
+	v.Elems = append(v.Elems, resp.Str("modules"), resp.List())
+	return v
 }

@@ -58,7 +58,7 @@ func TestOperatorsPlace(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	go f.Serve(l, false)
+	go f.Serve(l, plainPort(false))
 	conn, err := (&net.Dialer{}).DialContext(context.Background(), "unix", path)
 	if err != nil {
 		t.Fatal(err)

@@ -40,7 +40,9 @@ func (f *fixture) serveTLS(t *testing.T) (redisAddr, classicAddr string, conf *t
 	}
 	serve := func(classic bool) string {
 		l := tls.NewListener(f.listen(), held.ServerConfig())
-		go f.Serve(l, classic) // until the fixture ends
+		port := plainPort(classic)
+		port.TLS, port.RedisTLS = true, true
+		go f.Serve(l, port) // until the fixture ends
 		return l.Addr().String()
 	}
 	return serve(false), serve(true), authority.Client(t, "")
@@ -153,6 +155,40 @@ func TestSilentTLS(t *testing.T) {
 		defer cancel()
 		if err := f.Shutdown(ctx); err != nil && !errors.Is(err, context.Canceled) {
 			t.Errorf("Shutdown: %v", err)
+		}
+	})
+}
+
+// A client that is short of CPU opens many connections at once, and needs minutes to get through their handshakes.
+// Connections that never log in still end, even those from its host.
+func TestBusyTLSClient(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := startInMemory(t, Options{Passwords: []string{"secret"}})
+		addr, _, conf := f.serveTLS(t)
+		conf.ServerName = "127.0.0.1"
+		const pace = defaultGuestTime / 2
+		var opened []net.Conn
+		for range 22 {
+			opened = append(opened, f.dial(addr).Conn)
+		}
+		for _, conn := range opened[:19] {
+			time.Sleep(pace)
+			conn.SetDeadline(time.Time{})
+			wireOf(t, tls.Client(conn, conf)).ask("AUTH secret", "+OK\r\n")
+		}
+		time.Sleep(pace + time.Second)
+		if n := f.conns.Total(); n != 19 {
+			t.Errorf("%d connections after ten times the limit, want the 19 that have logged in", n)
+		}
+
+		time.Sleep(defaultGuestTime)
+		f.dial(addr)
+		for range 3 { // quick logins are no sign of a busy client
+			wireOf(t, tls.Client(f.dial(addr).Conn, conf)).ask("AUTH secret", "+OK\r\n")
+			time.Sleep(defaultGuestTime/3 + time.Second)
+		}
+		if n := f.conns.Total(); n != 22 {
+			t.Errorf("%d connections, want 22 without the silent one", n)
 		}
 	})
 }

@@ -8,7 +8,9 @@ import (
 )
 
 var infoCode = code{
-	"INFO": afterWrites(func(s *session, args [][]byte) resp.Value { return s.srv.info.Info(s.srv.ctx, args, s.insists()) }),
+	"INFO": afterWrites(func(s *session, args [][]byte) resp.Value {
+		return s.srv.info.Info(s.srv.ctx, args, s.Port, s.insists())
+	}),
 }
 
 func (s *Server) newReporter() *info.Reporter {

@@ -20,7 +20,7 @@ type Visitor struct {
 // address, for protected mode and CLIENT LIST.
 func (s *Server) Connect(v Visitor) net.Conn {
 	far, near := net.Pipe()
-	s.accept(visit{near, v}, false)
+	s.accept(visit{near, v}, s.LocalPort())
 	return far
 }
 

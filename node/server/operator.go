@@ -3,11 +3,9 @@ package server
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"net"
 
 	"github.com/trivetdb/trivet/fsm"
-	"github.com/trivetdb/trivet/node/internal/backend"
 	"github.com/trivetdb/trivet/node/server/internal/operator"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -21,7 +19,7 @@ func NodeID(raftID string) string { return operator.NodeID(raftID) }
 
 func (s *Server) newOperatorService() *operator.Service {
 	return &operator.Service{
-		Backend: s.opts.Backend, Feeder: s.opts.Feeder, Probe: s.opts.Probe, TLS: s.opts.TLS, Views: s.opts.Views,
+		Backend: s.opts.Backend, Feeder: s.opts.Feeder, Probe: s.opts.Probe, RedisVersion: s.opts.RedisVersion, RunID: s.opts.RunID, Views: s.opts.Views,
 		Log: s.log, Counts: &s.counts, Removed: &s.removed, ReadOnly: &s.readOnly,
 		SentinelName: func() string { return s.config.Value(fsm.SentinelName) },
 		Go:           s.conns.Go,
@@ -64,17 +62,4 @@ func (c operatorConn) Detach(args [][]byte) (net.Conn, error) {
 	c.s.call.keep(args)
 	c.s.Urgent.Store(true)
 	return c.s.Net, errors.Join(c.s.flush(), c.s.Out.Drain())
-}
-
-// SwitchMaster tells subscribers that the leadership went from one node to another, as
-// Sentinels do. Some clients listen to the name without the plus sign.
-func (s *Server) SwitchMaster(from, to Member) {
-	name, open := s.admin.Group()
-	if !open || !s.Settled() { // a node that has just started may not know its name
-		return
-	}
-	fromHost, _ := backend.SplitAddr(from.Redis)
-	toHost, _ := backend.SplitAddr(to.Redis)
-	text := fmt.Sprintf("%s %s %s %s %s", name, fromHost, backend.PortOf(from.Redis), toHost, backend.PortOf(to.Redis))
-	s.Deliver([]fsm.Message{{Channel: "+switch-master", Text: text}, {Channel: "switch-master", Text: text}})
 }

@@ -72,7 +72,7 @@ func newWorkplace(t *testing.T, p path, opts Options) *workplace {
 		l, w.secure = tls.NewListener(l, files.ServerConfig()), authority.Client(t, dir)
 		w.secure.ServerName = "127.0.0.1"
 	}
-	go f.Serve(l, false)
+	go f.Serve(l, plainPort(false))
 	if p.proxy {
 		w.addr = startProxy(t, w.addr)
 	}

@@ -10,7 +10,7 @@ import (
 // after a wait. CLIENT UNBLOCK does not end such a wait.
 func (s *session) holdBack(r *command.Row, args [][]byte) ([][]byte, error) {
 	p := &s.srv.conns.Pause
-	if !p.On.Load() || r.Name == "CLIENT|UNPAUSE" {
+	if !p.On.Load() || r.Name == "CLIENT|UNPAUSE" || s.Sentinel {
 		return args, nil
 	}
 	writes := s.mayReplicate(r, args) || r.Name == "EXEC" && s.tx.Spooled()

@@ -26,7 +26,7 @@ func (f *fixture) afar(classic bool) string {
 	if err != nil {
 		f.t.Fatal(err)
 	}
-	go f.Serve(remote{l}, classic)
+	go f.Serve(remote{l}, plainPort(classic))
 	return l.Addr().String()
 }
 

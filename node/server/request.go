@@ -84,11 +84,11 @@ func (s *session) resolve(args [][]byte) (r *command.Row, fail resp.Value) {
 	switch {
 	case r == nil && s.Classic:
 		return t.Unknown, command.ErrUnknownClassic(args[0])
-	case r == nil:
+	case r == nil, s.srv.sentinel.lacks(&s.Port, r):
 		return t.Unknown, command.ErrUnknown(args)
 	case r.Flags&spec.Container != 0 && len(args) > 1:
 		sub := r.Sub(args[1])
-		if sub == nil {
+		if sub == nil || s.srv.sentinel.lacks(&s.Port, sub) {
 			return t.Unknown, command.ErrUnknownSubcommand(r.Name, args[1])
 		}
 		r = sub
@@ -98,10 +98,11 @@ func (s *session) resolve(args [][]byte) (r *command.Row, fail resp.Value) {
 			return t.Unknown, fail
 		}
 	}
+	public := s.srv.sentinel.isPublic(&s.Port, r)
 	switch {
 	case !r.ArityOK(len(args)):
 		return r, r.ErrArity()
-	case !s.Who.Authed && r.Flags&spec.NoAuth == 0 && !s.grants.Admit():
+	case !s.Who.Authed && r.Flags&spec.NoAuth == 0 && !s.grants.Admit() && !public:
 		return r, access.ErrNoAuth
 	case r.MembersOnly && s.srv.removed.Load():
 		s.End.Leaving.Store(true)
@@ -113,7 +114,7 @@ func (s *session) resolve(args [][]byte) (r *command.Row, fail resp.Value) {
 	if s.Gauges.Last.Load() != r { // an atomic store costs far more than a load
 		s.Gauges.Last.Store(r)
 	}
-	if s.grants.NeedsCheck() {
+	if s.grants.NeedsCheck() && !public {
 		if fail := s.grants.Permit(r, args); fail.IsError() {
 			return r, fail
 		}
@@ -211,7 +212,7 @@ func (s *session) dispatch(r *command.Row, args [][]byte, typed []bool) error {
 		switch {
 		case err != nil || addr != "":
 			return s.finish(r, args, start, errMoved(addr), err)
-		case !r.Command.Waits(args): // this node was elected meanwhile
+		case !r.Command.Waits(args): // this node was elected meanwhile, or the leader has no port for this client
 			return s.write(r, args, typed)
 		}
 		to = toQueue

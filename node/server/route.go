@@ -45,7 +45,7 @@ func (s *session) followsMoved() bool {
 func (s *session) redirected() bool { return s.followsMoved() && !s.srv.opts.Backend.Leads() }
 
 // leader returns the leader's address for clients of this session's kind, or ""
-// where there is nowhere to send them.
+// if there is nowhere to send them. Their writes are then forwarded.
 func (s *session) leader() (string, error) {
 	m, err := s.srv.opts.Backend.Leader(s.Ctx)
 	switch {
@@ -54,7 +54,7 @@ func (s *session) leader() (string, error) {
 	case s.srv.opts.Backend.Leads(): // this node has been elected meanwhile
 		return "", nil
 	case s.Classic:
-		return m.Classic, nil
+		return m.ClassicFor(s.TLS), nil
 	}
-	return m.Redis, nil
+	return m.RedisFor(s.RedisTLS), nil
 }

@@ -53,8 +53,8 @@ type Options struct {
 	RedisVersion string                // that HELLO and INFO report; default: the one whose commands trivet has
 	RunID        string                // of this process, 40 hexadecimal digits
 	RedisAddr    string                // host:port that Redis clients connect to, for INFO
-	ClassicAddr  string                // the same for classic clients
-	TLS          bool                  // the listeners speak TLS, for CLUSTER SHARDS
+	TLS          bool                  // that port speaks TLS
+	ClassicAddr  string                // host:port that classic clients connect to; "" for none
 	Log          *slog.Logger          // default: none
 	Registerer   prometheus.Registerer // where metrics go; default: nowhere
 	Catalog      *queues.Catalog       // answers QUEUE LIST; default: that replies null
@@ -103,6 +103,7 @@ type Server struct {
 	maxReplies atomic.Int64 // client-output-buffer-limit normal: bytes; 0 is no limit
 	table      *command.Table
 	funcs      []localFunc // see bind
+	sentinel   *sentinel
 	log        *slog.Logger
 	ctx        context.Context // ends when the remaining connections are cut off
 	cancel     context.CancelFunc
@@ -190,15 +191,15 @@ func New(opts Options) *Server {
 	}
 	s.info = s.newReporter()
 	s.funcs = s.bind()
+	s.sentinel = s.newSentinel()
 	if opts.Registerer != nil {
 		s.info.Register(opts.Registerer)
 	}
 	return s
 }
 
-// Serve accepts connections of Redis clients, or of classic ones, until Shutdown, and
-// returns nil then. It closes l.
-func (s *Server) Serve(l net.Listener, classic bool) error {
+// Serve accepts the connections of a port until Shutdown, and returns nil then. It closes l.
+func (s *Server) Serve(l net.Listener, port Port) error {
 	s.chores.Do(func() {
 		go s.info.SampleRates(s.ctx)
 		go s.info.KeepHistory(s.ctx)
@@ -209,12 +210,12 @@ func (s *Server) Serve(l net.Listener, classic bool) error {
 		go s.pops.Run(s.ctx)
 		go s.admission.Run(s.ctx)
 	})
-	return s.conns.Serve(l, func(conn net.Conn) { s.accept(conn, classic) })
+	return s.conns.Serve(l, func(conn net.Conn) { s.accept(conn, port) })
 }
 
 // accept starts a session, or refuses the connection if there are too many.
-func (s *Server) accept(conn net.Conn, classic bool) {
-	se := newSession(s, conn, classic)
+func (s *Server) accept(conn net.Conn, port Port) {
+	se := newSession(s, conn, port)
 	room := s.usage.MaxConns(s.conns.Total(), func() bool { return s.admission.HasWorker(hostOf(conn)) })
 	if full := s.conns.Start(&se.Conn, min(s.maxClients(), room), se); full {
 		s.usage.Rejected(s.maxClients())

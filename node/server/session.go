@@ -46,21 +46,25 @@ type currentCall struct {
 
 // newSession returns a session that has read nothing yet. Its client is a newcomer and may
 // only send small requests.
-func newSession(srv *Server, conn net.Conn, classic bool) *session {
+func newSession(srv *Server, conn net.Conn, port Port) *session {
 	s := &session{srv: srv}
 	srv.conns.Open(&s.Conn, conn, resp.NewReader(source{s}, resp.DefaultLimits))
 	srv.usage.Open(&s.memory, &s.Conn, &s.admission, &s.tx.Transaction, s.submit)
-	s.Classic, s.Simple = classic, classic && srv.opts.SimpleDB
+	s.Port, s.Simple = port, port.Classic && srv.opts.SimpleDB
 	s.admission = srv.admission.NewClient(s.Ctx, admitted{s}, hostOf(conn))
 	s.grants = access.NewGrants(srv.Control, &s.Conn)
-	s.feeds = feed.NewClient(srv.Service, &s.Conn, s)
+	channels := srv.Service
+	if port.Sentinel {
+		channels = srv.sentinel.events
+	}
+	s.feeds = feed.NewClient(channels, &s.Conn, s)
 	s.Become(acl.Default)
 	switch {
 	case s.Simple:
 		s.Who.Dialect = resp.SimpleDB
 		s.Reader.Speak(resp.SimpleDB)
 		s.Who.Linearizable = true // its clients know one server, not a cluster
-	case classic:
+	case s.Classic:
 		s.Who.Dialect = resp.Classic
 	}
 	s.Trust(false)

@@ -125,7 +125,7 @@ func simpleInfo(s *session, _ [][]byte) resp.Value {
 	}
 	c := &s.srv.counts
 	return resp.Dict(
-		resp.Text("active_connections"), resp.Int(int64(s.srv.conns.Count(true))),
+		resp.Text("active_connections"), resp.Int(int64(s.srv.conns.Count(s.Port.Name))),
 		resp.Text("commands_processed"), resp.Int(int64(c.Commands.Load())),
 		resp.Text("command_errors"), resp.Int(int64(c.Errors.Load())),
 		resp.Text("connections"), resp.Int(int64(c.Accepted.Load())),

@@ -58,7 +58,7 @@ func startOn(t testing.TB, memory transport.Network, opts Options) *fixture {
 	serve := func(classic bool) string {
 		l := f.listen()
 		served := make(chan error, 1)
-		go func() { served <- f.Serve(l, classic) }()
+		go func() { served <- f.Serve(l, plainPort(classic)) }()
 		t.Cleanup(func() {
 			f.Shutdown(t.Context())
 			if err := <-served; err != nil {
@@ -76,6 +76,14 @@ func startOn(t testing.TB, memory transport.Network, opts Options) *fixture {
 		}
 	})
 	return f
+}
+
+// plainPort describes the Redis port or the classic one, without TLS.
+func plainPort(classic bool) Port {
+	if classic {
+		return Port{Name: ClassicPort, Classic: true}
+	}
+	return Port{Name: RedisPort}
 }
 
 // listen returns a listener on a free port of the fixture's network.

@@ -18,9 +18,10 @@ type Member struct {
 	Applied uint64 `json:"applied"` // index of the log entry that its state holds
 	Lag     uint64 `json:"lag"`     // log entries behind the leader
 	Peer    string `json:"peer"`    // addresses, as host:port, for other nodes
-	Redis   string `json:"redis"`   // for Redis clients
-	Classic string `json:"classic"` // for classic clients
+	Redis   string `json:"redis"`   // for Redis clients: the main port, which is the plain one if there are two
+	Classic string `json:"classic"` // for classic clients; "" if that port is off
 	HTTP    string `json:"http"`    // for probes and metrics
+	Ports
 	Version string `json:"version"`
 	Machine string `json:"machine,omitempty"` // that it runs on; "" if it does not say
 	// Level is the cluster's level in the node's state, NewestLevel the highest one that
@@ -112,6 +113,8 @@ type Status struct {
 	FullQueues []FullQueue `json:"full_queues,omitempty"`
 
 	Time TimeStatus `json:"time"`
+
+	LeaderPorts Ports `json:"-"` // see LeaderRedisFor
 
 	// These are only for INFO.
 	ExpiringHashes [fsm.Databases]int `json:"-"` // by database, the hashes with fields that expire

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -39,6 +40,7 @@ func EachMember[T any](ctx context.Context, c *Client, f func(context.Context, M
 	results = make([]T, len(s.Members))
 	var wg sync.WaitGroup
 	for i, m := range s.Members {
+		m.Redis = cmp.Or(m.RedisFor(c.TLS), m.Redis) // the error at a port of the other kind says what is wrong
 		addr := m.Redis
 		if m.ID == s.Node.ID {
 			addr = answered

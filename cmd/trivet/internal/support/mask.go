@@ -24,7 +24,7 @@ var (
 
 	settingTexts = strings.Fields(`appendfsync appendonly client-output-buffer-limit maxmemory-policy notify-keyspace-events protected-mode`)
 	statusTexts  = strings.Fields(`addr check classic cluster http id ignored_primary leader_id leader_redis machine peer previous_id primary
-		redis refused role state strangers version`)
+		redis redis_plain redis_tls refused role sentinel_plain sentinel_tls state strangers version`)
 	// nodeNames are the objects of the status whose name is a node's.
 	nodeNames = []string{"node", "members"}
 	infoTexts = regexp.MustCompile(`^(role|os|executable|monotonic_clock|multiplexing_api|process_supervised|paused_actions|heap_pressure|` +

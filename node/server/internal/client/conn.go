@@ -6,7 +6,6 @@
 package client
 
 import (
-	"container/list"
 	"context"
 	"errors"
 	"io"
@@ -32,7 +31,7 @@ type Conn struct {
 	Out    *netio.Output
 	Usage  *budget.Account
 
-	Classic  bool // came by a classic port
+	Port          // that it came in on
 	Simple   bool // a classic client that speaks simpledb's dialect
 	Operator bool // came by the socket in the data directory: no limit on clients applies
 	Visitor  bool // came by HTTP
@@ -49,10 +48,11 @@ type Conn struct {
 	mu       sync.Mutex           // guards Who
 	acting   backend.ActorContext // what Ctx points to
 	cancel   context.CancelFunc
-	addr     string        // see Address
-	held     bool          // messages wait for replies; see HoldPushes
-	newcomer *list.Element // in all.newcomers, nil for none; guarded by all.mu
-	isNew    bool          // the session's own copy of newcomer != nil; it may be outdated
+	addr     string   // see Address
+	held     bool     // messages wait for replies; see HoldPushes
+	standing standing // guarded by all.mu
+	isNew    bool     // the session has not called strangers.loggedIn yet
+	isGuest  bool     // it has called strangers.addGuest
 }
 
 // An Identity is what a client has set of its connection.
@@ -107,19 +107,14 @@ func (c *Conn) Address() string {
 	return c.addr
 }
 
-// handshakeTime is how long a client may take for the TLS handshake.
-const handshakeTime = 10 * time.Second
-
-// Handshake does the TLS handshake, if the listener speaks TLS. A failure is counted,
-// unless the client said nothing at all: that may be a probe of the port.
+// Handshake does the TLS handshake, if the listener speaks TLS. It may take as long as the client may be a newcomer.
+// A failure is counted, unless the client said nothing at all: that may be a probe of the port.
 func (c *Conn) Handshake() error {
 	conn, ok := c.Net.(interface{ HandshakeContext(context.Context) error })
 	if !ok {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(c.Ctx, handshakeTime)
-	defer cancel()
-	err := conn.HandshakeContext(ctx)
+	err := conn.HandshakeContext(c.Ctx)
 	if err != nil && !errors.Is(err, io.EOF) && c.Ctx.Err() == nil {
 		c.all.Counts.Handshakes.Add(1)
 		c.all.Log.Debug("no TLS with a client", "client", c.Net.RemoteAddr(), "err", err)

@@ -1,7 +1,6 @@
 package client
 
 import (
-	"container/list"
 	"context"
 	"log/slog"
 	"maps"
@@ -20,8 +19,6 @@ const (
 	// QuietTime is how long a connection must have been quiet before a server that stops
 	// closes it between two commands.
 	QuietTime = 500 * time.Millisecond
-	// NewcomerGrace is how long a newcomer keeps its place for certain.
-	NewcomerGrace = time.Second
 	// maxOperators bounds the connections to the socket in the data directory. They count
 	// apart, so that an operator gets in when clients have taken all other places.
 	maxOperators = 32
@@ -47,10 +44,6 @@ type Config struct {
 }
 
 // A Registry has a server's listeners and connections. Any goroutine may call its methods.
-//
-// A newcomer is a session whose client has not authenticated, or not sent any command yet.
-// Anybody can open any number of these. So they are ended after GuestTime, take at
-// most half of the places, and when all places are taken the oldest one makes room.
 type Registry struct {
 	Config
 	Pause       Pause
@@ -64,7 +57,8 @@ type Registry struct {
 	mu        sync.Mutex // guards what follows
 	listeners map[net.Listener]bool
 	conns     map[int64]*Conn
-	newcomers list.List // of *Conn, the oldest first
+	strangers strangers // among conns
+	places    int       // how many clients there could be when the last one came
 	operators int       // among conns
 }
 
@@ -75,7 +69,7 @@ func NewRegistry(cfg Config) *Registry {
 	return r
 }
 
-// add adds a session unless there are too many. Oldest is a newcomer that made room for it
+// add adds a session unless there are too many. Oldest is a stranger that made room for it
 // and must be ended. A refusal counts as running too, so that Stop waits for it.
 func (r *Registry) add(c *Conn, most int) (full, stopping bool, oldest *Conn) {
 	r.mu.Lock()
@@ -92,15 +86,15 @@ func (r *Registry) add(c *Conn, most int) (full, stopping bool, oldest *Conn) {
 		return full, false, nil
 	}
 	full = len(r.conns)-r.operators >= most
-	if full || r.newcomers.Len() >= max(1, most/2) {
-		if oldest = r.oldestNewcomer(NewcomerGrace); oldest != nil {
-			r.drop(oldest)
-			full = false
-		}
+	r.places = most
+	oldest = r.strangers.displaced(most, full)
+	if oldest != nil {
+		r.drop(oldest)
+		full = false
 	}
 	if !full {
 		r.conns[c.ID] = c
-		c.newcomer = r.newcomers.PushBack(c)
+		r.strangers.addNewcomer(c)
 	}
 	return full, false, oldest
 }
@@ -120,40 +114,18 @@ func (r *Registry) drop(c *Conn) {
 	if c.Operator {
 		r.operators--
 	}
-	r.promote(c)
+	r.strangers.remove(c)
 }
 
-// promote makes a newcomer an ordinary client. It needs the lock.
-func (r *Registry) promote(c *Conn) {
-	if c.newcomer != nil {
-		r.newcomers.Remove(c.newcomer)
-		c.newcomer = nil
-	}
-}
-
-// oldestNewcomer returns the oldest one if it is older than age, else nil. It needs the
-// lock.
-func (r *Registry) oldestNewcomer(age time.Duration) *Conn {
-	first := r.newcomers.Front()
-	if first == nil {
-		return nil
-	}
-	c := first.Value.(*Conn)
-	if time.Since(c.Born) < age {
-		return nil
-	}
-	return c
-}
-
-// takeNewcomer removes and returns a newcomer that is older than age, nil for none.
-func (r *Registry) takeNewcomer(age time.Duration) *Conn {
+// takeLate removes and returns the newcomers whose time is over.
+func (r *Registry) takeLate() []*Conn {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	c := r.oldestNewcomer(age)
-	if c != nil {
+	late := r.strangers.late(r.GuestTime)
+	for _, c := range late {
 		r.drop(c)
 	}
-	return c
+	return late
 }
 
 // Find returns the session with an ID, or nil.
@@ -176,13 +148,13 @@ func (r *Registry) unordered() []*Conn {
 	return slices.AppendSeq(make([]*Conn, 0, len(r.conns)), maps.Values(r.conns))
 }
 
-// Count returns the number of connections on the classic port, or on the other.
-func (r *Registry) Count(classic bool) int {
+// Count returns the number of connections on the port with a name.
+func (r *Registry) Count(port string) int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	n := 0
 	for _, c := range r.conns {
-		if c.Classic == classic {
+		if c.Port.Name == port {
 			n++
 		}
 	}
@@ -195,20 +167,43 @@ func (r *Registry) Total() int {
 	return len(r.conns)
 }
 
-// ComeIn makes a newcomer an ordinary client, once it has authenticated and sent a command.
+// ComeIn is called for each command. It makes a newcomer an ordinary client once it has authenticated, and
+// until then a guest if its port is public.
 func (c *Conn) ComeIn() {
-	if c.isNew && c.Who.Authed {
+	switch {
+	case !c.isNew:
+	case c.Who.Authed:
 		c.isNew = false
-		c.all.mu.Lock()
-		defer c.all.mu.Unlock()
-		c.all.promote(c)
+		c.all.loggedIn(c)
+	case c.Public && !c.isGuest:
+		c.isGuest = true
+		if surplus := c.all.addGuest(c); surplus != nil {
+			surplus.EndFor(counters.EndedAsNewcomer)
+		}
 	}
+}
+
+func (r *Registry) loggedIn(c *Conn) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.strangers.loggedIn(c)
+}
+
+// addGuest returns another guest that has made room and must be ended, or nil.
+func (r *Registry) addGuest(c *Conn) *Conn {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	surplus := r.strangers.addGuest(c, r.places)
+	if surplus != nil {
+		r.drop(surplus)
+	}
+	return surplus
 }
 
 // EndIdle closes the connections of newcomers that are late, and of clients that were silent for longer than
 // limit, unless that is 0. As in Redis, the limit does not apply to blocked clients and subscribers.
 func (r *Registry) EndIdle(limit time.Duration) {
-	for c := r.takeNewcomer(r.GuestTime); c != nil; c = r.takeNewcomer(r.GuestTime) {
+	for _, c := range r.takeLate() {
 		c.EndFor(counters.EndedAsNewcomer)
 	}
 	if limit == 0 {

@@ -11,6 +11,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/node/internal/backend"
 	"github.com/trivetdb/trivet/node/internal/stats"
+	"github.com/trivetdb/trivet/node/server/internal/client"
 	"github.com/trivetdb/trivet/node/server/internal/counters"
 	"github.com/trivetdb/trivet/node/server/internal/pubsub"
 	"github.com/trivetdb/trivet/resp"
@@ -46,6 +47,7 @@ type report struct {
 	*Reporter
 	ctx    context.Context
 	status backend.Status
+	port   client.Port // of the client that asks
 	leads  bool
 	text   []byte
 }
@@ -60,14 +62,14 @@ func (r *report) line(name string, value any) {
 }
 
 // Info answers INFO. With claimLead the node describes itself as the primary even if it follows.
-func (s *Reporter) Info(ctx context.Context, args [][]byte, claimLead bool) resp.Value {
+func (s *Reporter) Info(ctx context.Context, args [][]byte, port client.Port, claimLead bool) resp.Value {
 	wanted := map[string]bool{}
 	for _, arg := range args[1:] {
 		wanted[strings.ToLower(string(arg))] = true
 	}
 	all := wanted["all"] || wanted["everything"]
 	usual := len(args) == 1 || wanted["default"]
-	r := &report{Reporter: s, ctx: ctx, status: s.Backend.Status(), leads: s.Backend.Leads() || claimLead, text: make([]byte, 0, usualSize)}
+	r := &report{Reporter: s, ctx: ctx, port: port, status: s.Backend.Status(), leads: s.Backend.Leads() || claimLead, text: make([]byte, 0, usualSize)}
 	for _, sec := range sections {
 		if !all && !wanted[sec.name] && (sec.extra || !usual) {
 			continue

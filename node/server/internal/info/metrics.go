@@ -9,6 +9,7 @@ import (
 
 	"github.com/trivetdb/trivet/node/internal/stats"
 	"github.com/trivetdb/trivet/node/internal/tick"
+	"github.com/trivetdb/trivet/node/server/internal/client"
 	"github.com/trivetdb/trivet/node/server/internal/counters"
 )
 
@@ -34,10 +35,9 @@ func (s *Reporter) Register(reg prometheus.Registerer) {
 		reg.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: name, Help: help, ConstLabels: labels},
 			func() float64 { return float64(n.Load()) }))
 	}
-	gauge("trivet_connections", "Connected clients.", prometheus.Labels{"listener": "redis"},
-		func() float64 { return float64(s.Clients.Count(false)) })
-	gauge("trivet_connections", "Connected clients.", prometheus.Labels{"listener": "classic"},
-		func() float64 { return float64(s.Clients.Count(true)) })
+	for _, port := range client.PortNames {
+		gauge("trivet_connections", "Connected clients.", prometheus.Labels{"listener": port}, func() float64 { return float64(s.Clients.Count(port)) })
+	}
 	gauge("trivet_blocked_clients", "Clients waiting in a blocking command.", nil, func() float64 { return float64(s.Counts.Blocked.Load()) })
 	gauge("trivet_client_held_bytes", "Memory held for clients: unread replies, requests, transactions and channel names.", nil,
 		func() float64 { return float64(s.Usage.Bytes()) })

@@ -79,12 +79,12 @@ func topology(command shardCommand) func(*Session, [][]byte) resp.Value {
 // the cluster is down.
 func withShard(command shardCommand) func(*Session, [][]byte) resp.Value {
 	return func(s *Session, args [][]byte) resp.Value {
-		leader, ok := s.leading(s.ctx)
+		leader, ok := s.leading()
 		if !ok {
 			return errClusterDown
 		}
 		nodes := []backend.Member{leader}
-		for _, m := range s.members(s.ctx) {
+		for _, m := range s.members() {
 			if m.ID != leader.ID && m.Redis != "" && m.Alive {
 				nodes = append(nodes, m)
 			}
@@ -104,7 +104,7 @@ func clusterSlots(s *Session, nodes []backend.Member, _ [][]byte) resp.Value {
 
 func clusterShards(s *Session, nodes []backend.Member, _ [][]byte) resp.Value {
 	list, kind := resp.List(), "port"
-	if s.TLS {
+	if s.client.RedisTLS {
 		kind = "tls-port"
 	}
 	for i, m := range nodes {
@@ -127,7 +127,7 @@ func clusterShards(s *Session, nodes []backend.Member, _ [][]byte) resp.Value {
 // clusterLinks lists the nodes that this one reaches. The sizes of buffers are not known.
 func clusterLinks(s *Session, _ [][]byte) resp.Value {
 	self, list := s.Backend.Status().ID, resp.List()
-	for _, m := range s.members(s.ctx) {
+	for _, m := range s.members() {
 		if m.ID == self || !m.Alive {
 			continue
 		}
@@ -182,7 +182,7 @@ func (s *Service) nodeLines(nodes []backend.Member) (lines []string) {
 }
 
 func clusterInfo(s *Session, _ [][]byte) resp.Value {
-	_, ok := s.leading(s.ctx)
+	_, ok := s.leading()
 	state := "ok"
 	if !ok {
 		state = "fail"

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"strconv"
-	"time"
 
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/internal/backend"
@@ -23,16 +22,6 @@ var raftCode = code{
 	"RAFT|STATUS":   raftStatus,
 	"RAFT|TRANSFER": raftTransfer,
 	"ROLE":          role,
-}
-
-// membersTime is how long a client's command waits for the members' answers.
-const membersTime = 2 * time.Second
-
-// members asks all nodes. Those that do not answer in time are listed, but not alive.
-func (s *Service) members(ctx context.Context) []backend.Member {
-	ctx, cancel := context.WithTimeout(ctx, membersTime)
-	defer cancel()
-	return s.Backend.Members(ctx)
 }
 
 func raftStatus(s *Session, _ [][]byte) resp.Value {
@@ -98,7 +87,7 @@ func role(s *Session, _ [][]byte) resp.Value {
 	status := s.Backend.Status()
 	offset := int64(status.Applied)
 	if !s.Backend.Leads() {
-		host, port := backend.SplitAddr(status.LeaderRedis)
+		host, port := backend.SplitAddr(status.LeaderRedisFor(s.client.RedisTLS))
 		link := "connected"
 		if status.LeaderID == "" {
 			link = "connecting"
@@ -106,7 +95,7 @@ func role(s *Session, _ [][]byte) resp.Value {
 		return resp.List(resp.Str("slave"), resp.Str(host), resp.Int(port), resp.Str(link), resp.Int(offset))
 	}
 	replicas := resp.List()
-	for _, m := range s.members(s.ctx) {
+	for _, m := range s.members() {
 		if m.ID == status.ID || m.Redis == "" {
 			continue
 		}

@@ -1,7 +1,6 @@
 package operator
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -34,22 +33,10 @@ var sentinelCode = code{
 	"SENTINEL|SLAVES":                   ofGroup(errNoSuchMaster, sentinelReplicas),
 }
 
-// leading returns the leader, and waits up to membersTime for one. A removed node does not
-// look for one, so that its clients ask another node.
-func (s *Service) leading(ctx context.Context) (backend.Member, bool) {
-	if s.Removed.Load() {
-		return backend.Member{}, false
-	}
-	ctx, cancel := context.WithTimeout(ctx, membersTime)
-	defer cancel()
-	m, err := s.Backend.Leader(ctx)
-	return m, err == nil && m.Redis != ""
-}
-
 // sentinelAddr is what clients of Sentinel ask before they connect. Null has them ask another
 // node.
 func sentinelAddr(s *Session, _ [][]byte) resp.Value {
-	m, ok := s.leading(s.ctx)
+	m, ok := s.leading()
 	if !ok {
 		return noAddress
 	}
@@ -60,7 +47,7 @@ func sentinelAddr(s *Session, _ [][]byte) resp.Value {
 // sentinelQuorum counts voters, since they decide who leads.
 func sentinelQuorum(s *Session, _ [][]byte) resp.Value {
 	voters, alive := 0, 0
-	for _, m := range s.members(s.ctx) {
+	for _, m := range s.members() {
 		if m.Voter {
 			voters++
 			if m.Alive {
@@ -79,15 +66,15 @@ func sentinelMaster(s *Session, args [][]byte) resp.Value { return describeMaste
 // describeMaster describes this node while there is no leader, with flags that say that the
 // master is down.
 func describeMaster(s *Session, name string) resp.Value {
-	members := s.members(s.ctx)
-	m, ok := s.leading(s.ctx)
+	members := s.members()
+	m, ok := s.leading()
 	flags := "master"
 	if !ok { // clients understand these flags: they wait and ask again
 		flags = "master,s_down,o_down"
-		m = s.Backend.Status().Member
+		m = s.seen(s.Backend.Status().Member)
 	}
 	others := strconv.Itoa(max(0, len(members)-1))
-	return describe(name, m, flags,
+	return describe(name, m.ID, m.Redis, flags,
 		"role-reported", "master", "config-epoch", strconv.FormatUint(m.Term, 10), "num-slaves", others,
 		"num-other-sentinels", others, "quorum", strconv.Itoa(len(members)/2+1),
 		"failover-timeout", "180000", "parallel-syncs", "1")
@@ -135,10 +122,10 @@ func sentinelMasters(s *Session, _ [][]byte) resp.Value {
 }
 
 func sentinelReplicas(s *Session, _ [][]byte) resp.Value {
-	leader, _ := s.leading(s.ctx)
+	leader, _ := s.leading()
 	host, _ := backend.SplitAddr(leader.Redis)
 	list := resp.List()
-	for _, m := range s.members(s.ctx) {
+	for _, m := range s.members() {
 		if m.Redis == "" || m.ID == leader.ID {
 			continue
 		}
@@ -146,7 +133,7 @@ func sentinelReplicas(s *Session, _ [][]byte) resp.Value {
 		if !m.Alive {
 			flags, link = "slave,s_down,disconnected", "err"
 		}
-		list.Elems = append(list.Elems, describe(m.Redis, m, flags,
+		list.Elems = append(list.Elems, describe(m.Redis, m.ID, m.Redis, flags,
 			"role-reported", "slave", "master-link-status", link, "master-host", host,
 			"master-port", backend.PortOf(leader.Redis), "slave-priority", "100",
 			"slave-repl-offset", strconv.FormatUint(m.Applied, 10)))
@@ -157,25 +144,29 @@ func sentinelReplicas(s *Session, _ [][]byte) resp.Value {
 func sentinelSentinels(s *Session, _ [][]byte) resp.Value {
 	self := s.Backend.Status().ID
 	list := resp.List()
-	for _, m := range s.members(s.ctx) {
-		if m.Redis == "" || m.ID == self {
+	for _, m := range s.members() {
+		addr := m.Redis
+		if s.client.Sentinel {
+			addr = m.SentinelFor(s.client.TLS)
+		}
+		if addr == "" || m.ID == self {
 			continue
 		}
 		flags := "sentinel"
 		if !m.Alive {
 			flags = "sentinel,s_down,disconnected"
 		}
-		list.Elems = append(list.Elems, describe(NodeID(m.ID), m, flags,
+		list.Elems = append(list.Elems, describe(NodeID(m.ID), m.ID, addr, flags,
 			"last-hello-message", "0", "voted-leader", "?", "voted-leader-epoch", "0"))
 	}
 	return list
 }
 
 // describe returns the map by which a Sentinel describes an instance.
-func describe(name string, m backend.Member, flags string, more ...string) resp.Value {
-	host, _ := backend.SplitAddr(m.Redis)
+func describe(name, id, addr, flags string, more ...string) resp.Value {
+	host, _ := backend.SplitAddr(addr)
 	fields := append([]string{
-		"name", name, "ip", host, "port", backend.PortOf(m.Redis), "runid", NodeID(m.ID), "flags", flags,
+		"name", name, "ip", host, "port", backend.PortOf(addr), "runid", NodeID(id), "flags", flags,
 		"link-pending-commands", "0", "link-refcount", "1", "last-ping-sent", "0",
 		"last-ok-ping-reply", "0", "last-ping-reply", "0", "down-after-milliseconds", "1000",
 		"info-refresh", "0", "role-reported-time", "0",

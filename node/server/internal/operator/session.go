@@ -21,7 +21,8 @@ type Service struct {
 	Backend      backend.Backend
 	Feeder       backend.Feeder                                  // may be nil
 	Probe        func(context.Context, fsm.Link) (string, error) // may be nil
-	TLS          bool                                            // the listeners speak TLS
+	RedisVersion string                                          // for INFO on the Sentinel port
+	RunID        string                                          // likewise
 	Views        *pressure.Views
 	Log          *slog.Logger
 	Counts       *counters.Totals

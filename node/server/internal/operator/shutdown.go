@@ -119,7 +119,7 @@ func failover(s *Session, args [][]byte) resp.Value {
 	}
 	name := ""
 	if o.to {
-		for _, m := range s.members(s.ctx) {
+		for _, m := range s.members() {
 			if host, port := backend.SplitAddr(m.Redis); host == o.host && port == o.port {
 				name = m.ID
 			}

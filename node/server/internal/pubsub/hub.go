@@ -129,6 +129,39 @@ func (h *Hub) receivers(shard bool, channel string) (n int64, ok bool) {
 	return n, ok
 }
 
+// Tell gives a message that is not from the log to those of a channel's subscribers for which to reports true.
+// That function must not call the hub.
+func (h *Hub) Tell(channel, text string, to func(Subscriber) bool) {
+	for !h.tell(channel, text, to) {
+		h.endCostliest()
+	}
+}
+
+// tell is one try of Tell. It fails if comparing the patterns takes too much work.
+func (h *Hub) tell(channel, text string, to func(Subscriber) bool) bool {
+	h.mu.RLock()
+	defer h.mu.RUnlock()
+	work := cost.Unlimited()
+	patterns, ok := h.matching(channel, &work)
+	if !ok {
+		return false
+	}
+	push := func(all subscribers, words ...string) {
+		message := resp.Strs(words...)
+		message.Kind = resp.Push
+		for s := range all.each {
+			if to(s) {
+				s.Push(message)
+			}
+		}
+	}
+	push(h.names[Channel][channel], "message", channel, text)
+	for _, pattern := range patterns {
+		push(h.names[Pattern][pattern], "pmessage", pattern, channel, text)
+	}
+	return true
+}
+
 // List returns the subscribed names that match a pattern, in order.
 func (h *Hub) List(k Kind, pattern string, m *fsm.Matcher) []string {
 	h.mu.RLock()
