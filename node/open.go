@@ -87,7 +87,7 @@ func (n *Node) openFront(l listeners) {
 		Name: c.Name, FirstID: int64(n.dir.Identity().ID>>44) << 32, // JavaScript can represent it
 		Version: c.Version, RunID: server.NodeID(n.links.id), Log: c.Log, Registerer: n.metrics.registry,
 		RedisAddr: l.main().Addr, TLS: l.main().TLS, ClassicAddr: l.classicAddr(),
-		RedisVersion: c.RedisVersion, Queues: &n.queueHistory, Catalog: n.catalog, Feeder: n.external, Probe: n.external.probe, Views: n.views,
+		RedisVersion: c.RedisVersion, Queues: &n.queueHistory, Catalog: n.catalog, Feeder: n.external, Probe: n.external.probe, Views: n.views, Peers: subscriberPeers(n.links),
 		OnSlow: func(c stats.SlowCommand) { n.telemetry.Slow(c) }, // it is opened after the front
 	})
 	n.users = newUserSync(c, n.front, n.dir)
@@ -210,6 +210,7 @@ func (n *Node) start(l listeners) (err error) {
 		})
 	}
 	n.external.keys.start(n.tasks, n.links)
+	countSubscribers(n.tasks, n.links, n.front)
 	n.links.mux.Serve(n.links.router.Serve)
 	n.replica.Start()
 	n.links.book.Start(n.tasks)

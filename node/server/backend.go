@@ -1,6 +1,9 @@
 package server
 
-import "github.com/trivetdb/trivet/node/internal/backend"
+import (
+	"github.com/trivetdb/trivet/node/internal/backend"
+	"github.com/trivetdb/trivet/node/server/internal/pubsub"
+)
 
 // The contract between a node and its server. Package node/internal/backend explains each type.
 type (
@@ -19,6 +22,12 @@ type (
 	LinkStatus    = backend.LinkStatus
 	FeedStatus    = backend.FeedStatus
 )
+
+// Peers are the other nodes, as far as they count this one's subscribers.
+type Peers = pubsub.Peers
+
+// RefreshCountsEvery is how often the node must call RefreshCounts.
+const RefreshCountsEvery = pubsub.RefreshEvery
 
 // What a Problem is about.
 const (

@@ -201,9 +201,8 @@ func (tx *execution) answer(s *session, got []resp.Value, took time.Duration) {
 		if q.Row.MayTake(q.Args) {
 			s.took(q.Row.Taken(&v))
 		}
-		tx.replies[i] = v
-		if q.Row.Flags&spec.PubSub != 0 {
-			tx.replies[i] = resp.Int(s.srv.Receivers(q.Row, q.Args))
+		if q.Row.Flags&spec.PubSub == 0 { // build has counted the subscribers
+			tx.replies[i] = v
 		}
 		s.observe(q.Row, took, v)
 	}
@@ -295,6 +294,9 @@ func (tx *execution) build(s *session, group *fsm.Group) (fail resp.Value) {
 				continue
 			}
 			typed = nil
+		}
+		if q.Row.Flags&spec.PubSub != 0 { // now, since a subscriber may leave as soon as it has the message
+			replies[i] = resp.Int(s.srv.Receivers(q.Row, q.Args))
 		}
 		s.feeds.TrackLogged(q.Row, q.Args)
 		at[i] = group.Len()

@@ -82,6 +82,9 @@ type Options struct {
 	// AwaitAcknowledged waits until the node has applied all writes that it, or any node, has answered. If it has
 	// learned those of any node, it returns the time of a linearizable read, and otherwise 0. It may be nil.
 	AwaitAcknowledged func(ctx context.Context, anyNode bool) (now int64)
+	// Peers lets PUBLISH count the subscribers of other nodes. The node must then call RefreshCounts and ReceiveCounts.
+	// Default: only this node's count.
+	Peers *Peers
 	// OnSlow gets what SLOWLOG gets. It must not block.
 	OnSlow func(stats.SlowCommand)
 }
@@ -173,7 +176,11 @@ func New(opts Options) *Server {
 		return replies, err
 	}})
 	s.admission = s.newAdmission()
-	s.Service = feed.New(s.conns, opts.Views)
+	if opts.Peers != nil {
+		s.Service = feed.NewInCluster(s.conns, opts.Views, *opts.Peers)
+	} else {
+		s.Service = feed.New(s.conns, opts.Views)
+	}
 	s.Control = access.New(access.Config{
 		Passwords: opts.Passwords, Table: s.table, Backend: opts.Backend, Clients: s.conns, Hub: &s.Hub, Log: &s.aclLog, Settings: &s.settings,
 		Protected: func() bool { return s.config.Value("protected-mode") == "yes" },
@@ -242,6 +249,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	graceful := ctx.Err() == nil
 	if s.conns.Stop(ctx) {
 		s.pops.Settle(ctx)
+		s.AwaitCounts() // or subscribers that move to another node would count twice
 		s.cancel()
 		return nil
 	}

@@ -57,7 +57,7 @@ type pipeline struct {
 	actions  []jobAction // to be logged
 	ready    []readyReply
 	pop      *blocked // nil for none
-	// receivers are the replies to PUBLISH by place: the subscribers on this node when the command was read. Nil for none.
+	// receivers are the replies to PUBLISH by place: the subscribers when the command was read. Nil for none.
 	receivers map[int]int64
 
 	reads    int  // that have joined the writes

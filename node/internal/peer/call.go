@@ -29,15 +29,16 @@ const (
 	CallAdmin     = 'a' // an operator's request, for the leader
 	CallReport    = 'w' // to the leader, from f45931dc: blocked clients
 	// f45931dc also sends 'u', 'k' and 'm', and does without an answer.
-	CallAsk      = 'q' // about another node's clients
-	CallRemoved  = 'x' // an operator has removed a member
-	CallAudit    = 'd' // compares the replicas, and replaces one that has diverged
-	CallWatch    = 's' // never answered: the caller learns when the connection breaks
-	CallSecrets  = 'e' // fingerprints of the secrets that a node derives from its passwords
-	CallOffer    = 'o' // from the leader: the segments of its snapshot; answered with those that are missing
-	CallSegment  = 'g' // from the leader: a piece of one of them
-	CallLinkKey  = 'y' // brings or asks for the key that encrypts the password of the cluster's primary
-	CallTimeline = 'l' // the terms in which the leader's committed entries were written
+	CallAsk         = 'q' // about another node's clients
+	CallSubscribers = 'n' // how many subscribers the caller has, for the reply to PUBLISH
+	CallRemoved     = 'x' // an operator has removed a member
+	CallAudit       = 'd' // compares the replicas, and replaces one that has diverged
+	CallWatch       = 's' // never answered: the caller learns when the connection breaks
+	CallSecrets     = 'e' // fingerprints of the secrets that a node derives from its passwords
+	CallOffer       = 'o' // from the leader: the segments of its snapshot; answered with those that are missing
+	CallSegment     = 'g' // from the leader: a piece of one of them
+	CallLinkKey     = 'y' // brings or asks for the key that encrypts the password of the cluster's primary
+	CallTimeline    = 'l' // the terms in which the leader's committed entries were written
 )
 
 // A Client sends a request, which begins with its kind, to the node at an address and returns the

@@ -17,6 +17,7 @@ type Service struct {
 	Hub     pubsub.Hub
 	Tracked tracking.Table
 
+	counts   *counts // nil if only this node's subscribers count
 	monitors monitors
 	clients  *client.Registry
 	views    *pressure.Views

@@ -7,7 +7,6 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/node/server/internal/client"
-	"github.com/trivetdb/trivet/node/server/internal/command"
 	"github.com/trivetdb/trivet/node/server/internal/pubsub"
 	"github.com/trivetdb/trivet/node/server/internal/reply"
 	"github.com/trivetdb/trivet/resp"
@@ -60,12 +59,6 @@ func (subs *subscriptions) confirm(kind string, name resp.Value, k pubsub.Kind) 
 	return resp.Value{Kind: resp.Push, Elems: []resp.Value{resp.Str(kind), name, resp.Int(subs.count(k))}}
 }
 
-// Receivers is the reply to PUBLISH or SPUBLISH. It counts this node's subscribers only: the
-// others get the message when their nodes apply it.
-func (f *Service) Receivers(r *command.Row, args [][]byte) int64 {
-	return f.Hub.Receivers(len(r.Row.Keys.Of(len(args))) > 0, string(args[1]))
-}
-
 // subscribe returns the command for a kind of names. Each name gets a confirmation of its
 // own.
 func subscribe(k pubsub.Kind, kind string) Func {
@@ -77,6 +70,7 @@ func subscribe(k pubsub.Kind, kind string) Func {
 			name := string(arg)
 			subs.add(k, name)
 			c.all.Hub.Subscribe(k, name, c.conn) // first, since a long confirmation is sent at once
+			c.confirmLater()
 			c.session.Say(subs.confirm(kind, resp.Str(name), k))
 		}
 		return reply.None
@@ -104,6 +98,7 @@ func unsubscribe(k pubsub.Kind, kind string) Func {
 				c.session.Say(confirmation)
 			}
 			c.all.Hub.Unsubscribe(k, name, c.conn)
+			c.confirmLater()
 			subs.remove(k, name)
 			confirmation = subs.confirm(kind, resp.Str(name), k)
 		}

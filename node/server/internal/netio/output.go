@@ -79,6 +79,7 @@ type Output struct {
 	shared    int // bytes of long strings of messages, which other clients may have too
 	arrival
 	stall stall
+	gate  gate
 
 	moved  chan struct{}                 // something was sent: there may be room, or nothing left; see movement
 	pushed atomic.Pointer[chan struct{}] // a message waits for the relay; nil before StartRelay
@@ -254,6 +255,7 @@ func (o *Output) Sent() int64 { return o.sent.Load() }
 func (o *Output) Flush() error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	o.passGate()
 	if o.failed {
 		return io.ErrClosedPipe
 	}

@@ -37,6 +37,8 @@ type Hub struct {
 	most    [Kinds]int   // names that each map has had
 	active  atomic.Int64 // subscriptions
 	backlog backlog
+
+	announcer *Announcer // nil if the other nodes do not count these subscribers
 }
 
 // Subscribe adds a subscription, if it is not there yet.
@@ -51,6 +53,14 @@ func (h *Hub) Subscribe(k Kind, name string, s Subscriber) {
 		h.names[k][name] = all
 		h.most[k] = max(h.most[k], len(h.names[k]))
 		h.active.Add(1)
+		h.announce(k, name, all.len())
+	}
+}
+
+// announce needs the lock.
+func (h *Hub) announce(k Kind, name string, count int) {
+	if h.announcer != nil {
+		h.announcer.changed(k, name, count)
 	}
 }
 
@@ -68,7 +78,9 @@ func (h *Hub) remove(k Kind, name string, s Subscriber) {
 		return
 	}
 	h.active.Add(-1)
-	if all.remove(s); all.len() > 0 {
+	all.remove(s)
+	h.announce(k, name, all.len())
+	if all.len() > 0 {
 		h.names[k][name] = all
 		return
 	}
@@ -76,10 +88,12 @@ func (h *Hub) remove(k Kind, name string, s Subscriber) {
 	h.shrink(k)
 }
 
-// shrink replaces a map that has lost most of its names, since it never gives memory back. It needs the lock.
+// worthShrinking reports whether to replace a map that has lost most of its names, since it never gives memory back.
+func worthShrinking(names, most int) bool { return most > 4096 && names < most/2 }
+
+// shrink needs the lock.
 func (h *Hub) shrink(k Kind) {
-	const worthwhile = 4096
-	if n := len(h.names[k]); h.most[k] > worthwhile && n < h.most[k]/2 {
+	if n := len(h.names[k]); worthShrinking(n, h.most[k]) {
 		h.names[k], h.most[k] = maps.Collect(maps.All(h.names[k])), n
 	}
 }
@@ -101,8 +115,8 @@ func (h *Hub) matching(channel string, work *cost.Meter) (found []string, ok boo
 	return found, work.Spend(most - m.Left())
 }
 
-// Receivers returns how many subscriptions of this node get a message: the reply to
-// PUBLISH, or to SPUBLISH for a shard channel.
+// Receivers returns how many subscriptions of this node get a message of PUBLISH, or
+// of SPUBLISH for a shard channel.
 func (h *Hub) Receivers(shard bool, channel string) int64 {
 	for h.active.Load() > 0 {
 		if n, ok := h.receivers(shard, channel); ok {
@@ -220,6 +234,9 @@ func (h *Hub) Clear() []Subscriber {
 	h.names = [Kinds]map[string]subscribers{}
 	h.active.Store(0)
 	h.backlog.reset()
+	if h.announcer != nil {
+		h.announcer.cleared()
+	}
 	return slices.Collect(maps.Keys(all))
 }
 
