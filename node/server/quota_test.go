@@ -48,3 +48,16 @@ func TestReconnectingProducerLeavesTheReserve(t *testing.T) {
 		}
 	})
 }
+
+func TestInfoShowsOnlyTheUsersDatabases(t *testing.T) {
+	onNode(t, func(t *testing.T, n fullNode) {
+		w := n.from("a")
+		w.value("COPY q q DB 1")
+		w.ask("ACL SETUSER team on nopass db=1 ~* +@all", "+OK\r\n")
+		w.ask("AUTH team x", "+OK\r\n")
+		info := w.value("INFO keyspace databases").Str
+		if !strings.Contains(info, "db1:") || !strings.Contains(info, "database_1:") || strings.Contains(info, "0:keys") {
+			t.Error(info)
+		}
+	})
+}

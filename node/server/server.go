@@ -52,8 +52,8 @@ type Options struct {
 	RedisVersion string                // that HELLO and INFO report; default: the one whose commands trivet has
 	RunID        string                // of this process, 40 hexadecimal digits
 	RedisAddr    string                // host:port that Redis clients connect to, for INFO
-	ClassicAddr  string                // the same for classic clients
-	TLS          bool                  // the listeners speak TLS, for CLUSTER SHARDS
+	TLS          bool                  // that port speaks TLS
+	ClassicAddr  string                // host:port that classic clients connect to; "" for none
 	Log          *slog.Logger          // default: none
 	Registerer   prometheus.Registerer // where metrics go; default: nowhere
 	Catalog      *queues.Catalog       // answers QUEUE LIST; default: that replies null
@@ -81,6 +81,9 @@ type Options struct {
 	// AwaitAcknowledged waits until the node has applied all writes that it, or any node, has answered. If it has
 	// learned those of any node, it returns the time of a linearizable read, and otherwise 0. It may be nil.
 	AwaitAcknowledged func(ctx context.Context, anyNode bool) (now int64)
+	// Peers lets PUBLISH count the subscribers of other nodes. The node must then call RefreshCounts and ReceiveCounts.
+	// Default: only this node's count.
+	Peers *Peers
 	// OnSlow gets what SLOWLOG gets. It must not block.
 	OnSlow func(stats.SlowCommand)
 }
@@ -102,6 +105,7 @@ type Server struct {
 	maxReplies atomic.Int64 // client-output-buffer-limit normal: bytes; 0 is no limit
 	table      *command.Table
 	funcs      []localFunc // see bind
+	sentinel   *sentinel
 	log        *slog.Logger
 	ctx        context.Context // ends when the remaining connections are cut off
 	cancel     context.CancelFunc
@@ -171,7 +175,12 @@ func New(opts Options) *Server {
 		return replies, err
 	}})
 	s.admission = s.newAdmission()
-	s.Service = feed.New(s.conns, opts.Views, func() *acl.Users { return s.KnownUsers() })
+	users := func() *acl.Users { return s.KnownUsers() } // the Control is made below
+	if opts.Peers != nil {
+		s.Service = feed.NewInCluster(s.conns, opts.Views, users, *opts.Peers)
+	} else {
+		s.Service = feed.New(s.conns, opts.Views, users)
+	}
 	s.Control = access.New(access.Config{
 		Passwords: opts.Passwords, Table: s.table, Backend: opts.Backend, Clients: s.conns, Hub: &s.Hub, Log: &s.aclLog, Settings: &s.settings,
 		Protected: func() bool { return s.config.Value("protected-mode") == "yes" },
@@ -189,15 +198,15 @@ func New(opts Options) *Server {
 	}
 	s.info = s.newReporter()
 	s.funcs = s.bind()
+	s.sentinel = s.newSentinel()
 	if opts.Registerer != nil {
 		s.info.Register(opts.Registerer)
 	}
 	return s
 }
 
-// Serve accepts connections of Redis clients, or of classic ones, until Shutdown, and
-// returns nil then. It closes l.
-func (s *Server) Serve(l net.Listener, classic bool) error {
+// Serve accepts the connections of a port until Shutdown, and returns nil then. It closes l.
+func (s *Server) Serve(l net.Listener, port Port) error {
 	s.chores.Do(func() {
 		go s.info.SampleRates(s.ctx)
 		go s.info.KeepHistory(s.ctx)
@@ -208,12 +217,12 @@ func (s *Server) Serve(l net.Listener, classic bool) error {
 		go s.pops.Run(s.ctx)
 		go s.admission.Run(s.ctx)
 	})
-	return s.conns.Serve(l, func(conn net.Conn) { s.accept(conn, classic) })
+	return s.conns.Serve(l, func(conn net.Conn) { s.accept(conn, port) })
 }
 
 // accept starts a session, or refuses the connection if there are too many.
-func (s *Server) accept(conn net.Conn, classic bool) {
-	se := newSession(s, conn, classic)
+func (s *Server) accept(conn net.Conn, port Port) {
+	se := newSession(s, conn, port)
 	room := s.usage.MaxConns(s.conns.Total(), func() bool { return s.admission.HasWorker(hostOf(conn)) })
 	if full := s.conns.Start(&se.Conn, min(s.maxClients(), room), se); full {
 		s.usage.Rejected(s.maxClients())
@@ -240,6 +249,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	graceful := ctx.Err() == nil
 	if s.conns.Stop(ctx) {
 		s.pops.Settle(ctx)
+		s.AwaitCounts() // or subscribers that move to another node would count twice
 		s.cancel()
 		return nil
 	}

@@ -40,6 +40,8 @@ type Hub struct {
 	most    [Kinds]int   // names that each map has had
 	active  atomic.Int64 // subscriptions
 	backlog backlog
+
+	announcer *Announcer // nil if the other nodes do not count these subscribers
 }
 
 // Subscribe adds a subscription, if it is not there yet.
@@ -54,6 +56,14 @@ func (h *Hub) Subscribe(k Kind, name string, s Subscriber) {
 		h.names[k][name] = all
 		h.most[k] = max(h.most[k], len(h.names[k]))
 		h.active.Add(1)
+		h.announce(k, name, all.len())
+	}
+}
+
+// announce needs the lock.
+func (h *Hub) announce(k Kind, name string, count int) {
+	if h.announcer != nil {
+		h.announcer.changed(k, name, count)
 	}
 }
 
@@ -71,7 +81,9 @@ func (h *Hub) remove(k Kind, name string, s Subscriber) {
 		return
 	}
 	h.active.Add(-1)
-	if all.remove(s); all.len() > 0 {
+	all.remove(s)
+	h.announce(k, name, all.len())
+	if all.len() > 0 {
 		h.names[k][name] = all
 		return
 	}
@@ -79,10 +91,12 @@ func (h *Hub) remove(k Kind, name string, s Subscriber) {
 	h.shrink(k)
 }
 
-// shrink replaces a map that has lost most of its names, since it never gives memory back. It needs the lock.
+// worthShrinking reports whether to replace a map that has lost most of its names, since it never gives memory back.
+func worthShrinking(names, most int) bool { return most > 4096 && names < most/2 }
+
+// shrink needs the lock.
 func (h *Hub) shrink(k Kind) {
-	const worthwhile = 4096
-	if n := len(h.names[k]); h.most[k] > worthwhile && n < h.most[k]/2 {
+	if n := len(h.names[k]); worthShrinking(n, h.most[k]) {
 		h.names[k], h.most[k] = maps.Collect(maps.All(h.names[k])), n
 	}
 }
@@ -104,8 +118,8 @@ func (h *Hub) matching(channel string, work *cost.Meter) (found []string, ok boo
 	return found, work.Spend(most - m.Left())
 }
 
-// Receivers returns how many subscriptions of this node get a message: the reply to
-// PUBLISH, or to SPUBLISH for a shard channel.
+// Receivers returns how many subscriptions of this node get a message of PUBLISH, or
+// of SPUBLISH for a shard channel.
 func (h *Hub) Receivers(shard bool, channel string) int64 {
 	for h.active.Load() > 0 {
 		if n, ok := h.receivers(shard, channel); ok {
@@ -130,6 +144,39 @@ func (h *Hub) receivers(shard bool, channel string) (n int64, ok bool) {
 		n += int64(h.names[Pattern][pattern].len())
 	}
 	return n, ok
+}
+
+// Tell gives a message that is not from the log to those of a channel's subscribers for which to reports true.
+// That function must not call the hub.
+func (h *Hub) Tell(channel, text string, to func(Subscriber) bool) {
+	for !h.tell(channel, text, to) {
+		h.endCostliest()
+	}
+}
+
+// tell is one try of Tell. It fails if comparing the patterns takes too much work.
+func (h *Hub) tell(channel, text string, to func(Subscriber) bool) bool {
+	h.mu.RLock()
+	defer h.mu.RUnlock()
+	work := cost.Unlimited()
+	patterns, ok := h.matching(channel, &work)
+	if !ok {
+		return false
+	}
+	push := func(all subscribers, words ...string) {
+		message := resp.Strs(words...)
+		message.Kind = resp.Push
+		for s := range all.each {
+			if to(s) {
+				s.Push(message)
+			}
+		}
+	}
+	push(h.names[Channel][channel], "message", channel, text)
+	for _, pattern := range patterns {
+		push(h.names[Pattern][pattern], "pmessage", pattern, channel, text)
+	}
+	return true
 }
 
 // List returns the subscribed names that match a pattern, in order.
@@ -190,6 +237,9 @@ func (h *Hub) Clear() []Subscriber {
 	h.names = [Kinds]map[string]subscribers{}
 	h.active.Store(0)
 	h.backlog.reset()
+	if h.announcer != nil {
+		h.announcer.cleared()
+	}
 	return slices.Collect(maps.Keys(all))
 }
 
