@@ -47,8 +47,8 @@ server:
   onFollower: forward
   # -- Read consistency: `linearizable` sees every acknowledged write, `local` those of the same pod. Defaults to `linearizable`
   reads: ""
-  # -- Maximum client connections per node
-  maxClients: 10000
+  # -- Maximum client connections per node; defaults to 10000
+  maxClients: ""
   # -- Data size, in memory and on disk together, at which writes that add data fail, such as 4gb. If empty or 0, the volume is the limit
   maxMemory: ""
   # -- Limits on waiting jobs, by queue or pattern: `{mail: {jobs: 1000}, "bull:*": {jobs: 5000, bytes: 64mb}}`. See docs/queues.md
@@ -74,6 +74,9 @@ server:
   # -- Extra flags for `trivet serve`
   extraArgs: []
 
+# -- Any CONFIG setting of docs/config.md: `{timeout: 300, db-maxmemory: "2=8mb 3=1gb"}`. A change replaces the pods
+settings: {}
+
 auth:
   # -- Require a password
   enabled: true
@@ -87,6 +90,8 @@ auth:
   passwordKey: password
   # -- Secret with a `users.acl` key of lines such as `user joe on >secret ~jobs:* +@all`; reloaded on change
   usersSecret: ""
+  # -- Instead of usersSecret, the rules of each user, with the SHA-256 of its password: `{joe: "on #HASH db=1 ~* +@all -@admin"}`
+  users: {}
 
 peerSecret:
   # -- Your own Secret with a `peer-secret` key from `trivet secret`; generated once if empty. Nodes use the first line and accept all

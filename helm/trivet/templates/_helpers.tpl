@@ -79,6 +79,18 @@ It is the same for 3 and 5, so that scaling does not restart the pods. */}}
 {{ .Values.auth.existingSecret | default (include "trivet.fullname" .) }}
 {{- end }}
 
+{{/* The users file that auth.users stands for. A user's rules may span lines in the values. */}}
+{{- define "trivet.usersFile" -}}
+{{- range $name, $rules := .Values.auth.users }}
+{{- with $rules }}{{ printf "user %s %s\n" $name (regexReplaceAll "\\s+" (trim .) " ") }}{{ end }}
+{{- end }}
+{{- end }}
+
+{{/* The Secret with the users file, if there is one. */}}
+{{- define "trivet.usersSecret" -}}
+{{ if include "trivet.usersFile" . }}{{ include "trivet.fullname" . }}-users{{ else }}{{ .Values.auth.usersSecret | default "" }}{{ end }}
+{{- end }}
+
 {{/* A quantity of memory such as 1.5Gi, in bytes. */}}
 {{- define "trivet.bytes" -}}
 {{- $q := toString . -}}
@@ -229,6 +241,7 @@ the changes that fill a node once. An existing claim must keep its size, since i
 {{- define "trivet.validate" -}}
 {{- $v := .Values -}}
 {{- include "trivet.validateLabels" . }}
+{{- include "trivet.validateSettings" . }}
 {{- if and (not $v.prepare.enabled) (or (include "trivet.madePassword" .) (include "trivet.madeSecrets" . | trim)) }}
 {{- fail "prepare.enabled=false: nothing would create the secrets. Set auth.existingSecret, peerSecret.existingSecret and gossip.existingSecret" }}
 {{- end }}
@@ -258,6 +271,28 @@ the changes that fill a node once. An existing claim must keep its size, since i
 {{- end }}
 {{- if and $v.auth.usersSecret (not $v.auth.enabled) }}
 {{- fail "auth.usersSecret without auth.enabled would leave the default user without a password: enable auth" }}
+{{- end }}
+{{- if include "trivet.usersFile" . }}
+{{- if not $v.auth.enabled }}
+{{- fail "auth.users without auth.enabled would leave the default user without a password: enable auth" }}
+{{- end }}
+{{- if $v.auth.usersSecret }}
+{{- fail "auth.users and auth.usersSecret would both be the users file: give one" }}
+{{- end }}
+{{- if $v.auth.users.default }}
+{{- fail "auth.users.default: the chart's Jobs log in as this user. Set its password with auth.password or auth.existingSecret" }}
+{{- end }}
+{{- range $name, $rules := $v.auth.users }}
+{{- /* The nodes would refuse these, and a new pod would not start. */}}
+{{- range regexFindAll "(^|\\s)#\\S*" ($rules | default "") -1 }}
+{{- if not (regexMatch "^#[0-9a-f]{64}$" (trim .)) }}
+{{- fail (printf "auth.users.%s: # must be followed by the 64 characters of `printf %%s PASSWORD | sha256sum`" $name) }}
+{{- end }}
+{{- end }}
+{{- if and $rules (not (regexMatch "(^|\\s)([#>]|(nopass|off)(\\s|$))" $rules)) }}
+{{- fail (printf "auth.users.%s has no password. Put its rules in quotes, because # starts a comment in YAML" $name) }}
+{{- end }}
+{{- end }}
 {{- end }}
 {{- if and $v.restore.source (not (hasPrefix "s3://" $v.restore.source)) (not $v.restore.existingClaim) }}
 {{- fail "restore.source is a file: name the claim that holds it in restore.existingClaim" }}

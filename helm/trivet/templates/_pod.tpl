@@ -32,6 +32,9 @@ spec:
       imagePullPolicy: {{ .Values.image.pullPolicy }}
       args:
         - serve
+        {{- with include "trivet.settingFlags" . | trim }}
+        {{- . | nindent 8 }}
+        {{- end }}
         {{- with .Values.server.extraArgs }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
@@ -97,7 +100,7 @@ spec:
         {{- if .Values.gossip.encrypted }}
         - {name: gossip, mountPath: /etc/trivet/gossip, readOnly: true}
         {{- end }}
-        {{- if .Values.auth.usersSecret }}
+        {{- if include "trivet.usersSecret" . }}
         - {name: users, mountPath: /etc/trivet/users, readOnly: true}
         {{- end }}
         {{- if .Values.tls.enabled }}

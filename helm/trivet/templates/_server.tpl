@@ -18,7 +18,9 @@
 {{- with .Values.server.reads }}
 - {name: TRIVET_READS, value: {{ . }}}
 {{- end }}
-- {name: TRIVET_MAX_CLIENTS, value: {{ .Values.server.maxClients | quote }}}
+{{- with .Values.server.maxClients }}
+- {name: TRIVET_MAX_CLIENTS, value: {{ int64 . | quote }}}
+{{- end }}
 {{- with .Values.server.queueLimits }}
 {{- $rules := list }}
 {{- range $queue, $limit := . }}
@@ -68,7 +70,7 @@
 {{- if ne .Values.clusterDomain "cluster.local" }}
 - {name: TRIVET_HTTP_HOSTS, value: {{ printf ".%s.svc.%s" .Release.Namespace .Values.clusterDomain | quote }}}
 {{- end }}
-{{- if .Values.auth.usersSecret }}
+{{- if include "trivet.usersSecret" . }}
 - {name: TRIVET_USERS_FILE, value: /etc/trivet/users/users.acl}
 {{- end }}
 {{- if .Values.tls.enabled }}
@@ -164,7 +166,7 @@ topologySpreadConstraints:
     secretName: {{ include "trivet.gossipSecret" . }}
     items: [{key: gossip-key, path: gossip-key}]
 {{- end }}
-{{- with .Values.auth.usersSecret }}
+{{- with include "trivet.usersSecret" . }}
 - name: users
   secret: {secretName: {{ . }}}
 {{- end }}
