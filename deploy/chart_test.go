@@ -167,19 +167,24 @@ func TestGolden(t *testing.T) {
 		for _, file := range sortedKeys(files) {
 			b.WriteString("=== " + file + "\n" + strings.TrimSpace(files[file]) + "\n")
 		}
-		golden := filepath.Join("testdata", name+".golden")
-		if *rewrite {
-			if err := os.WriteFile(golden, b.Bytes(), 0o644); err != nil {
-				t.Fatal(err)
-			}
-		}
-		want, err := os.ReadFile(golden)
-		if err != nil {
+		compareGolden(t, name, b.Bytes())
+	}
+}
+
+func compareGolden(t *testing.T, name string, got []byte) {
+	t.Helper()
+	golden := filepath.Join("testdata", name+".golden")
+	if *rewrite {
+		if err := os.WriteFile(golden, got, 0o644); err != nil {
 			t.Fatal(err)
 		}
-		if !bytes.Equal(want, b.Bytes()) {
-			t.Errorf("%s has changed; if that is meant: go test . -run Golden -rewrite\n%s", golden, firstDifference(string(want), b.String()))
-		}
+	}
+	want, err := os.ReadFile(golden)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !bytes.Equal(want, got) {
+		t.Errorf("%s has changed; if that is meant: go test . -run Golden -rewrite\n%s", golden, firstDifference(string(want), string(got)))
 	}
 }
 

@@ -15,7 +15,7 @@ tests:
           - exp_labels: {severity: warning, job: t}
             exp_annotations:
               summary: trivet is not keeping up with the primary that it follows
-              description: The link is down or more than a minute behind. "trivet status" says why.
+              description: The link is down, or too far behind. "trivet status" says why.
               runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetlinkbehind
       - {eval_time: 9m, alertname: TrivetLinkBehind, exp_alerts: []}
       - {eval_time: 14m, alertname: TrivetLinkBehind, exp_alerts: *linkBehind}
@@ -496,7 +496,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: t, instance: a}
             exp_annotations:
-              summary: a has not matched its data with a majority for a day
+              summary: a has not matched its data with a majority for too long
               description: A difference between the replicas could go unnoticed. Check that all voters answer and run the same version.
               runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetreplicasunchecked
 
@@ -725,3 +725,42 @@ tests:
               description: '"trivet failures" groups them by error. Once the cause is fixed, "trivet retry" runs them again.'
               runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetjobsfailing
       - {eval_time: 30m, alertname: TrivetJobsFailing, exp_alerts: []}
+
+  - name: database 1 fills up, 2 is a cache at its quota, 3 has no quota, and 4 is full for a moment
+    interval: 1m
+    input_series:
+      - {series: 'trivet_database_bytes{job="t",instance="a",db="1"}', values: '70x2 85x3 100x5 10x5'}
+      - {series: 'trivet_database_bytes{job="t",instance="b",db="1"}', values: '70x2 84x3 100x5 10x5'}
+      - {series: 'trivet_database_max_bytes{job="t",instance="a",db="1"}', values: '100x20'}
+      - {series: 'trivet_database_max_bytes{job="t",instance="b",db="1"}', values: '100x20'}
+      - {series: 'trivet_database_evicts{job="t",instance="a",db="1"}', values: '0x20'}
+      - {series: 'trivet_database_evicts{job="t",instance="b",db="1"}', values: '0x20'}
+      - {series: 'trivet_database_full{job="t",instance="a",db="1"}', values: '0x6 1x5 0x5'}
+      - {series: 'trivet_database_full{job="t",instance="b",db="1"}', values: '0x6 1x5 0x5'}
+      - {series: 'trivet_database_bytes{job="t",instance="a",db="2"}', values: '99x20'}
+      - {series: 'trivet_database_max_bytes{job="t",instance="a",db="2"}', values: '100x20'}
+      - {series: 'trivet_database_evicts{job="t",instance="a",db="2"}', values: '1x20'}
+      - {series: 'trivet_database_full{job="t",instance="a",db="2"}', values: '0x20'}
+      - {series: 'trivet_database_bytes{job="t",instance="a",db="3"}', values: '5000x20'}
+      - {series: 'trivet_database_full{job="t",instance="a",db="4"}', values: '0x8 1 0x10'}
+    alert_rule_test:
+      - {eval_time: 3m, alertname: TrivetDatabaseNearQuota, exp_alerts: []}
+      - eval_time: 5m
+        alertname: TrivetDatabaseNearQuota
+        exp_alerts:
+          - exp_labels: {severity: warning, job: t, db: "1"}
+            exp_annotations:
+              summary: trivet's database 1 uses 85% of its quota
+              description: At the quota, its producers get the error OOM. Stop a runaway producer, add workers, or raise db-maxmemory.
+              runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetdatabasenearquota
+      - {eval_time: 8m, alertname: TrivetDatabaseFull, exp_alerts: []}
+      - eval_time: 11m
+        alertname: TrivetDatabaseFull
+        exp_alerts:
+          - exp_labels: {severity: critical, job: t, db: "1"}
+            exp_annotations:
+              summary: trivet's database 1 is full
+              description: Its producers get the error OOM, while its workers and the other databases go on. Add workers, delete keys, or raise db-maxmemory.
+              runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetdatabasefull
+      - {eval_time: 16m, alertname: TrivetDatabaseNearQuota, exp_alerts: []}
+      - {eval_time: 16m, alertname: TrivetDatabaseFull, exp_alerts: []}

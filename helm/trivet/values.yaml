@@ -376,6 +376,8 @@ metrics:
     enabled: false
     # -- Labels
     labels: {}
+    # -- Changes to alerts, by name: `{TrivetJobsWaiting: {threshold: 3600, for: 10m, labels: {severity: critical}}, TrivetSharedMachine: {enabled: false}}`. See docs/alerts.md
+    alerts: {}
     # -- Extra rule groups
     groups: []
   dashboard:

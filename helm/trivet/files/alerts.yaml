@@ -91,7 +91,7 @@ groups:
         expr: time() - (trivet_replica_agreed_timestamp_seconds > 0) > 86400 and trivet_members > 1
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has not matched its data with a majority for a day"
+          summary: "{{ $labels.instance }} has not matched its data with a majority for too long"
           description: A difference between the replicas could go unnoticed. Check that all voters answer and run the same version.
           runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetreplicasunchecked
       - alert: TrivetLagging
@@ -267,6 +267,22 @@ groups:
           summary: "trivet's data uses {{ $value | humanizePercentage }} of max-memory"
           description: At the limit, commands that add data fail with OOM, and so do most workers. Raise the limit first.
           runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetmemoryfull
+      - alert: TrivetDatabaseNearQuota
+        expr: max by (namespace, job, db) (trivet_database_bytes / trivet_database_max_bytes unless trivet_database_evicts == 1) > 0.8
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "trivet's database {{ $labels.db }} uses {{ $value | humanizePercentage }} of its quota"
+          description: At the quota, its producers get the error OOM. Stop a runaway producer, add workers, or raise db-maxmemory.
+          runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetdatabasenearquota
+      - alert: TrivetDatabaseFull
+        expr: max by (namespace, job, db) (max_over_time(trivet_database_full[1m])) == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "trivet's database {{ $labels.db }} is full"
+          description: Its producers get the error OOM, while its workers and the other databases go on. Add workers, delete keys, or raise db-maxmemory.
+          runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetdatabasefull
       - alert: TrivetPinnedMemoryHigh
         expr: max by (namespace, job) (trivet_data_pinned_bytes / (trivet_data_pinned_limit_bytes > 0)) > 0.8
         for: 5m
@@ -343,5 +359,5 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: trivet is not keeping up with the primary that it follows
-          description: The link is down or more than a minute behind. "trivet status" says why.
+          description: The link is down, or too far behind. "trivet status" says why.
           runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetlinkbehind

@@ -1,4 +1,3 @@
-{{- $full := include "trivet.fullname" . }}
 {{- with .Values.metrics.serviceMonitor }}
 {{- $monitor := . }}
 {{- if .enabled }}
@@ -61,27 +60,8 @@ kind: PrometheusRule
 metadata:
   {{- include "trivet.metadata" (dict "root" $ "labels" .labels) | nindent 2 }}
 spec:
-  {{- $.Files.Get "files/alerts.yaml" | nindent 2 }}
-    {{- if $.Values.backup.enabled }}
-    {{- $rules := $.Files.Get "files/backup-alerts.yaml" | replace "NAMESPACE" $.Release.Namespace | replace "CRONJOB" (print $full "-backup") | replace "48" (toString $.Values.backup.alertAfterHours) | fromYaml }}
-    {{- toYaml $rules.groups | nindent 4 }}
-    {{- end }}
-    {{- if ($.Values.archive).enabled }}
-    - name: trivet-archive
-      rules:
-        # It has never stored a base.
-        - alert: TrivetArchiveOld
-          expr: absent(trivet_archive_age_seconds{namespace="{{ $.Release.Namespace }}", pod=~"{{ $full }}-[0-9]+"})
-          for: 30m
-          labels: {severity: warning}
-          annotations:
-            summary: trivet's archive has fallen behind
-            description: Recent writes cannot be restored. Read the log of trivet backup --follow.
-            runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetarchiveold
-    {{- end }}
-    {{- with .groups }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
+  groups:
+    {{- include "trivet.tunedGroups" $ | nindent 4 }}
 {{- end }}
 {{- end }}
 {{- with .Values.metrics.dashboard }}
