@@ -42,7 +42,7 @@ func TestTypes(t *testing.T) {
 		}
 	}
 	for _, kind := range []string{"StatefulSet", "CronJob", "Job", "Pod", "NetworkPolicy", "Certificate", "ServiceMonitor",
-		"PodMonitor", "PrometheusRule", "ConfigMap", "PodDisruptionBudget", "Role", "RoleBinding"} {
+		"PodMonitor", "PrometheusRule", "ConfigMap", "PodDisruptionBudget", "Role", "RoleBinding", "Ingress"} {
 		if !kinds[kind] {
 			t.Errorf("no values made a %s", kind)
 		}

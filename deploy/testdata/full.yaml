@@ -94,3 +94,6 @@ jobs:
 restore:
   source: s3://backups/trivet/last
 archive: {enabled: true, destination: "s3://backups/archive/"}
+settings: {db-maxmemory: "2=8mb 3=1gb", timeout: 300}
+sentinel: {enabled: true, auth: true}
+ingress: {enabled: true, host: trivet.example.org, className: traefik, tls: {secretName: console}}

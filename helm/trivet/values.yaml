@@ -106,8 +106,12 @@ gossip:
   existingSecret: ""
 
 tls:
-  # -- Require TLS on the redis and classic ports
+  # -- Require TLS on the ports for clients
   enabled: false
+  # -- The Redis port with TLS: 6379 or 6380
+  port: 6379
+  # -- Keep port 6379 open without TLS, while clients switch to port 6380. See docs/kubernetes.md, Turn on TLS without an outage
+  keepPlain: false
   # -- Secret with tls.crt, tls.key and ca.crt; reloaded on change
   existingSecret: ""
   # -- Require client certificates: `no`, `optional` or `yes`
@@ -126,6 +130,18 @@ tls:
     renewBefore: 720h
     # -- Extra DNS names, such as those in external.announce
     dnsNames: []
+
+sentinel:
+  # -- Open port 26379, which answers only Sentinel's questions, for clients that need a real Sentinel
+  enabled: false
+  # -- Require a login there. Without one, it tells anyone the nodes' addresses, but no data
+  auth: false
+  # -- Whether it has TLS: true or false. If empty, it does when tls.enabled is set without tls.keepPlain
+  tls: ""
+
+classic:
+  # -- Open port 31337, for the classic protocol
+  enabled: true
 
 peerTLS:
   # -- Mutual TLS between nodes. Enable it at install time: nodes with and without it cannot communicate
@@ -177,7 +193,7 @@ service:
   loadBalancerClass: ""
   # -- CIDRs allowed to use the load balancer
   loadBalancerSourceRanges: []
-  # -- Fixed node ports, such as `{redis: 30379, classic: 30337}`
+  # -- Fixed node ports, such as `{redis: 30379, redis-tls: 30380, sentinel: 30279, classic: 30337}`
   nodePorts: {}
   # -- Send clients to a pod in their own zone, on Kubernetes 1.31 or newer. If that pod's machine dies, they cannot connect until Kubernetes notices
   preferSameZone: false
@@ -193,7 +209,7 @@ leaderService:
   loadBalancerClass: ""
   # -- CIDRs allowed to use the load balancer
   loadBalancerSourceRanges: []
-  # -- Fixed node ports, such as `{redis: 30379, classic: 30337}`
+  # -- Fixed node ports, such as `{redis: 30379, redis-tls: 30380, sentinel: 30279, classic: 30337}`
   nodePorts: {}
 
 external:
@@ -212,12 +228,29 @@ external:
   # -- CIDRs allowed to use the load balancer
   loadBalancerSourceRanges: []
 
+ingress:
+  # -- Create an Ingress for the console; needs auth.enabled. See docs/kubernetes.md, The console
+  enabled: false
+  # -- The console's host name
+  host: ""
+  # -- IngressClass; empty for the default
+  className: ""
+  # -- Ingress annotations
+  annotations: {}
+  # -- Annotations of its Service, FULLNAME-console
+  serviceAnnotations: {}
+  tls:
+    # -- Serve HTTPS. Turn it off only if a load balancer before the controller does that
+    enabled: true
+    # -- Secret with the host's certificate; empty for the controller's default
+    secretName: ""
+
 networkPolicy:
   # -- Restrict the peer and gossip ports to the release's own pods
   enabled: true
-  # -- NetworkPolicyPeers allowed on the redis and classic ports: `[{podSelector: {matchLabels: {queue: "true"}}}]`. Empty allows everyone
+  # -- NetworkPolicyPeers allowed on the Redis, Sentinel and classic ports: `[{podSelector: {matchLabels: {queue: "true"}}}]`. Empty allows everyone
   clients: []
-  # -- NetworkPolicyPeers allowed on the http port. Empty allows everyone
+  # -- NetworkPolicyPeers allowed on the http port, such as Prometheus and the Ingress controller. Empty allows everyone
   monitoring: []
   # -- Extra ingress rules
   extraIngress: []

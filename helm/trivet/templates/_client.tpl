@@ -8,7 +8,7 @@ The same variables let `kubectl exec POD -- /trivet status` do without flags. */
 {{- end }}
 
 {{- define "trivet.tlsEnv" -}}
-{{- if .Values.tls.enabled }}
+{{- if include "trivet.portHasTLS" . }}
 - {name: TRIVET_TLS, value: "true"}
 - {name: TRIVET_CACERT, value: /etc/trivet/tls/ca.crt}
 {{- if eq .Values.tls.authClients "yes" }}
@@ -32,7 +32,7 @@ The same variables let `kubectl exec POD -- /trivet status` do without flags. */
 
 {{/* The name of a Service of this release, with the port for Redis clients. */}}
 {{- define "trivet.serviceAddress" -}}
-{{ include "trivet.fullname" . }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}:6379
+{{ include "trivet.fullname" . }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}:{{ include "trivet.port" . }}
 {{- end }}
 
 {{/* What the pods of nodes and of Jobs share. */}}
@@ -129,7 +129,7 @@ containers:
     {{- $mounts = append $mounts (dict "name" "auth" "mountPath" "/etc/trivet/auth" "readOnly" true) }}
     {{- $volumes = append $volumes (dict "name" "auth" "secret" (dict "secretName" (include "trivet.passwordSecret" $))) }}
     {{- end }}
-    {{- if $.Values.tls.enabled }}
+    {{- if include "trivet.portHasTLS" $ }}
     {{- $mounts = append $mounts (dict "name" "tls" "mountPath" "/etc/trivet/tls" "readOnly" true) }}
     {{- $volumes = append $volumes (dict "name" "tls" "secret" (dict "secretName" (include "trivet.tlsSecret" $) "optional" (not (empty .early)))) }}
     {{- end }}

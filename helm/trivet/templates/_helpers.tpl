@@ -243,6 +243,7 @@ the changes that fill a node once. An existing claim must keep its size, since i
 {{- include "trivet.validateLabels" . }}
 {{- include "trivet.validateSettings" . }}
 {{- include "trivet.validateAlerts" . }}
+{{- include "trivet.validatePorts" . }}
 {{- if and (not $v.prepare.enabled) (or (include "trivet.madePassword" .) (include "trivet.madeSecrets" . | trim)) }}
 {{- fail "prepare.enabled=false: nothing would create the secrets. Set auth.existingSecret, peerSecret.existingSecret and gossip.existingSecret" }}
 {{- end }}

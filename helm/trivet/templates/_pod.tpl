@@ -51,8 +51,12 @@ spec:
         {{- toYaml . | nindent 8 }}
       {{- end }}
       ports:
-        - {name: redis, containerPort: 6379}
-        - {name: classic, containerPort: 31337}
+        {{- $ports := include "trivet.ports" . | fromYaml }}
+        {{- range $name := list "redis" "redis-tls" "classic" "sentinel" }}
+        {{- with get $ports $name }}
+        - {name: {{ $name }}, containerPort: {{ . }}}
+        {{- end }}
+        {{- end }}
         - {name: http, containerPort: 8379}
         - {name: peer, containerPort: 7379}
         - {name: gossip-tcp, containerPort: 7946}

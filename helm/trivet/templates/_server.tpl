@@ -1,5 +1,6 @@
 {{/* The variables of `trivet serve`: each is a flag. */}}
 {{- define "trivet.serverEnv" -}}
+{{- $ports := include "trivet.ports" . | fromYaml -}}
 - name: POD_NAME
   valueFrom: {fieldRef: {fieldPath: metadata.name}}
 - {name: TRIVET_NAME, value: $(POD_NAME)}
@@ -7,8 +8,20 @@
   valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
 - {name: TRIVET_DATA, value: /data}
 - {name: TRIVET_ADVERTISE, value: $(POD_NAME).{{ include "trivet.peersDomain" . }}}
-- {name: TRIVET_REDIS, value: ":6379"}
-- {name: TRIVET_CLASSIC, value: ":31337"}
+- {name: TRIVET_REDIS, value: ":{{ include "trivet.port" . }}"}
+{{- if and .Values.tls.enabled .Values.tls.keepPlain }}
+- {name: TRIVET_REDIS_TLS, value: ":6380"}
+{{- end }}
+- {name: TRIVET_CLASSIC, value: {{ hasKey $ports "classic" | ternary ":31337" "off" | quote }}}
+{{- if $ports.sentinel }}
+- {name: TRIVET_SENTINEL, value: ":26379"}
+{{- if .Values.sentinel.auth }}
+- {name: TRIVET_SENTINEL_AUTH, value: "yes"}
+{{- end }}
+{{- if kindIs "bool" .Values.sentinel.tls }}
+- {name: TRIVET_SENTINEL_TLS, value: {{ ternary "yes" "no" .Values.sentinel.tls | quote }}}
+{{- end }}
+{{- end }}
 - {name: TRIVET_PEER, value: ":7379"}
 - {name: TRIVET_GOSSIP, value: ":7946"}
 - {name: TRIVET_HTTP, value: ":8379"}
@@ -67,8 +80,15 @@
 {{- if not .Values.auth.enabled }}
 - {name: TRIVET_PROTECTED_MODE, value: "no"}
 {{- end }}
+{{- $hosts := list }}
 {{- if ne .Values.clusterDomain "cluster.local" }}
-- {name: TRIVET_HTTP_HOSTS, value: {{ printf ".%s.svc.%s" .Release.Namespace .Values.clusterDomain | quote }}}
+{{- $hosts = append $hosts (printf ".%s.svc.%s" .Release.Namespace .Values.clusterDomain) }}
+{{- end }}
+{{- if (.Values.ingress).enabled }}
+{{- $hosts = append $hosts .Values.ingress.host }}
+{{- end }}
+{{- with $hosts }}
+- {name: TRIVET_HTTP_HOSTS, value: {{ join "," . | quote }}}
 {{- end }}
 {{- if include "trivet.usersSecret" . }}
 - {name: TRIVET_USERS_FILE, value: /etc/trivet/users/users.acl}
@@ -79,7 +99,7 @@
 - {name: TRIVET_TLS_CA_CERT_FILE, value: /etc/trivet/tls/ca.crt}
 - {name: TRIVET_TLS_AUTH_CLIENTS, value: {{ .Values.tls.authClients | quote }}}
 # For the program's other commands, run in the pod: a name in the certificate.
-- {name: TRIVET_ADDR, value: "$(POD_NAME).{{ include "trivet.peersDomain" . }}:6379"}
+- {name: TRIVET_ADDR, value: "$(POD_NAME).{{ include "trivet.peersDomain" . }}:{{ include "trivet.port" . }}"}
 {{- end }}
 {{- if .Values.peerTLS.enabled }}
 - {name: TRIVET_PEER_TLS_CERT_FILE, value: /etc/trivet/peer-tls/tls.crt}

@@ -24,7 +24,7 @@ loadBalancerSourceRanges:
 {{/* The ports for clients. A dict of root and perhaps nodePorts. */}}
 {{- define "trivet.clientPorts" -}}
 {{- $nodePorts := .nodePorts | default dict }}
-{{- range $name, $port := dict "classic" 31337 "redis" 6379 }}
+{{- range $name, $port := include "trivet.ports" .root | fromYaml }}
 - name: {{ $name }}
   port: {{ $port }}
   targetPort: {{ $name }}

@@ -12,8 +12,9 @@ spec:
   ingress:
     # Clients, and the release's own Jobs.
     - ports:
-        - {port: redis}
-        - {port: classic}
+        {{- range $name, $_ := include "trivet.ports" . | fromYaml }}
+        - {port: {{ $name }}}
+        {{- end }}
       {{- with .Values.networkPolicy.clients }}
       from:
         {{- toYaml (append . $own) | nindent 8 }}

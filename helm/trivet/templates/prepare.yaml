@@ -111,7 +111,7 @@ spec:
     {{- end }}
     {{- $addr := list }}
     {{- range include "trivet.podNames" . | fromYamlArray }}
-    {{- $addr = append $addr (printf "%s.%s:6379" . (include "trivet.peersDomain" $)) }}
+    {{- $addr = append $addr (printf "%s.%s:%s" . (include "trivet.peersDomain" $) (include "trivet.port" $)) }}
     {{- end }}
     {{- $addr = append $addr (include "trivet.serviceAddress" .) }}
     {{- include "trivet.jobPod" (dict "root" . "args" $args "addr" (join "," $addr) "account" (print $full "-prepare") "env" $env "early" true) | nindent 4 }}

@@ -73,11 +73,15 @@ spec:
   selector:
     {{- toYaml (merge (dict "statefulset.kubernetes.io/pod-name" $pod) $selector) | nindent 4 }}
   ports:
-    - name: redis
-      port: 6379
-      targetPort: redis
+    {{- range $name, $port := omit (include "trivet.ports" $ | fromYaml) "classic" }}
+    {{- if or (eq $.Values.external.type "LoadBalancer") (eq (toString $port) (include "trivet.port" $)) }}
+    - name: {{ $name }}
+      port: {{ $port }}
+      targetPort: {{ $name }}
       {{- if eq $.Values.external.type "NodePort" }}
       nodePort: {{ add $.Values.external.nodePortBase $i }}
       {{- end }}
+    {{- end }}
+    {{- end }}
 {{- end }}
 {{- end }}

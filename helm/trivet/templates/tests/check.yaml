@@ -1,9 +1,9 @@
 {{- $addrs := list (include "trivet.serviceAddress" .) }}
 {{- if .Values.leaderService.enabled }}
-{{- $addrs = append $addrs (printf "%s.%s.svc.%s:6379" (include "trivet.leaderName" .) .Release.Namespace .Values.clusterDomain) }}
+{{- $addrs = append $addrs (printf "%s.%s.svc.%s:%s" (include "trivet.leaderName" .) .Release.Namespace .Values.clusterDomain (include "trivet.port" .)) }}
 {{- end }}
 {{- range include "trivet.podNames" . | fromYamlArray }}
-{{- $addrs = append $addrs (printf "%s.%s:6379" . (include "trivet.peersDomain" $)) }}
+{{- $addrs = append $addrs (printf "%s.%s:%s" . (include "trivet.peersDomain" $) (include "trivet.port" $)) }}
 {{- end }}
 # Writes and reads through every pod and every Service.
 apiVersion: v1
