@@ -7,13 +7,15 @@ http: 127.0.0.1:8379
 redis: 127.0.0.1:6379
 bootstrap-expect: 1
 
-# Or a cluster of three machines: comment out the two lines above, and uncomment these
+# Or a cluster of three machines: comment out http and the two lines above, and uncomment these
 # before the first start. They are the same on each machine, except for name and advertise.
 #name: a
 #advertise: a.example.org
 #join: [a.example.org:7946, b.example.org:7946, c.example.org:7946]
 #bootstrap-expect: 3
 #redis: :6379
+# A load balancer checks /readyz here.
+#http: :8379
 #peer: :7379
 #gossip: :7946
 # The clients' password. Use a long random one, and keep the quotes.
