@@ -93,14 +93,20 @@ func TestJobsDuringSwitchToTLS(t *testing.T) {
 	}
 }
 
+// TestExternalPorts announces each port where a pod's own Service has it.
 func TestExternalPorts(t *testing.T) {
-	for values, want := range map[string]string{
-		"external: {enabled: true, announce: 'a:6379'}\nsentinel: {enabled: true}": "redis:6379:<nil> sentinel:26379:<nil>",
-		"external: {enabled: true, type: NodePort}\nsentinel: {enabled: true}":     "redis:6379:30371",
-		"external: {enabled: true, type: NodePort}\n" + movedPort:                  "redis-tls:6380:30371",
+	const nodePort = "external: {enabled: true, type: NodePort}\n"
+	for _, c := range []struct{ values, ports, announced string }{
+		{"external: {enabled: true, announce: 'a:6379'}\nsentinel: {enabled: true}", "redis:6379:<nil> sentinel:26379:<nil>", "a:6379,,"},
+		{"external: {enabled: true, type: NodePort, announce: 'a:3037$(POD_INDEX)'}\nsentinel: {enabled: true}", "redis:6379:30371 sentinel:26379:30391", "a:30371,,a:30391"},
+		{nodePort + bothPorts, "redis-tls:6380:30381 redis:6379:30371", "$(HOST_IP):30371,$(HOST_IP):30381,"},
+		{nodePort + movedPort, "redis-tls:6380:30381", "$(HOST_IP):30381,,"},
 	} {
-		if got := listed(at(t, objects(t, mustRender(t, values))["Service/trivet-1"], "spec", "ports"), "targetPort", "port", "nodePort"); got != want {
-			t.Errorf("%q: %s", values, got)
+		all := objects(t, mustRender(t, c.values))
+		vars := env(t, all["StatefulSet/trivet"])
+		announced := strings.ReplaceAll(vars["TRIVET_ANNOUNCE"]+","+vars["TRIVET_ANNOUNCE_TLS"]+","+vars["TRIVET_ANNOUNCE_SENTINEL"], "$(POD_INDEX)", "1")
+		if ports := listed(at(t, all["Service/trivet-1"], "spec", "ports"), "targetPort", "port", "nodePort"); ports != c.ports || announced != c.announced {
+			t.Errorf("%q: the Service has %s, and the pod announces %s", c.values, ports, announced)
 		}
 	}
 }
@@ -136,6 +142,21 @@ func TestIngress(t *testing.T) {
 		ingress + "auth: {enabled: false}":                                        "ingress.enabled without auth.enabled",
 		"ingress: {enabled: true, host: a, tls: {enabled: false, secretName: b}}": "needs ingress.tls.enabled",
 	})
+}
+
+// TestIngressHasConsole fails when the console gets a path that the Ingress does not pass on.
+func TestIngressHasConsole(t *testing.T) {
+	ingress := objects(t, mustRender(t, "ingress: {enabled: true, host: a}"))["Ingress/trivet-console"]
+	paths := strings.Fields(listed(at(t, ingress, "spec", "rules", 0, "http", "paths"), "path"))
+	routes := regexp.MustCompile(`mux\.Handle\w*\("(?:\w+ )?(/\w+)`).FindAllStringSubmatch(readFile(t, "../node/internal/console/console.go"), -1)
+	if len(routes) < 3 {
+		t.Fatalf("only %d routes found", len(routes))
+	}
+	for _, route := range routes {
+		if !slices.Contains(paths, route[1]) {
+			t.Errorf("the Ingress lacks %s", route[1])
+		}
+	}
 }
 
 // TestGuideValues renders the guide's examples.

@@ -219,7 +219,7 @@ external:
   type: LoadBalancer
   # -- The host:port that each pod announces to clients; `$(POD_NAME)`, `$(POD_INDEX)` and `$(HOST_IP)` are expanded. With NodePort, defaults to the host's address and node port
   announce: ""
-  # -- First node port, a multiple of 10. Pod N uses this plus N
+  # -- First node port, a multiple of 10. Pod N uses this plus N for port 6379, 10 more for 6380, and 20 more for 26379
   nodePortBase: 30370
   # -- Service annotations; `$(POD_NAME)` and `$(POD_INDEX)` are expanded
   annotations: {}

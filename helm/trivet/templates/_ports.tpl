@@ -24,6 +24,36 @@ sentinel: 26379
 {{ if and .Values.tls.enabled (not .Values.tls.keepPlain) }}true{{ end }}
 {{- end }}
 
+{{/* The first pod's node port for each port, with external.type NodePort. Each ends in 0. */}}
+{{- define "trivet.nodePortBases" -}}
+redis: {{ add .Values.external.nodePortBase 0 }}
+redis-tls: {{ add .Values.external.nodePortBase 10 }}
+sentinel: {{ add .Values.external.nodePortBase 20 }}
+{{- end }}
+
+{{/* The variables that tell clients outside Kubernetes a pod's addresses. */}}
+{{- define "trivet.announceEnv" -}}
+{{- $external := .Values.external }}
+{{- $ports := include "trivet.ports" . | fromYaml }}
+{{- $host := regexReplaceAll ":[^:]*$" ($external.announce | default "$(HOST_IP):") "" }}
+{{- $addresses := dict }}
+{{- range $name, $base := include "trivet.nodePortBases" . | fromYaml }}
+{{- /* The pod's index is the last digit of the port. */}}
+{{- $_ := set $addresses $name (printf "%s:%d$(POD_INDEX)" $host (div $base 10)) }}
+{{- end }}
+{{- $main := ternary "redis" "redis-tls" (hasKey $ports "redis") -}}
+- {name: TRIVET_ANNOUNCE, value: {{ $external.announce | default (get $addresses $main) | quote }}}
+{{- /* A load balancer has the pod's own ports, which a node announces by default. */}}
+{{- if eq $external.type "NodePort" }}
+{{- if and $ports.redis (hasKey $ports "redis-tls") }}
+- {name: TRIVET_ANNOUNCE_TLS, value: {{ get $addresses "redis-tls" | quote }}}
+{{- end }}
+{{- if $ports.sentinel }}
+- {name: TRIVET_ANNOUNCE_SENTINEL, value: {{ $addresses.sentinel | quote }}}
+{{- end }}
+{{- end }}
+{{- end }}
+
 {{- define "trivet.validatePorts" -}}
 {{- $v := .Values }}
 {{- if and $v.tls.enabled $v.tls.keepPlain (ne (int $v.tls.port) 6380) }}

@@ -111,8 +111,7 @@
   valueFrom: {fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}}
 - name: HOST_IP
   valueFrom: {fieldRef: {fieldPath: status.hostIP}}
-{{- /* The index is the last digit of the port, as the base ends in 0. */}}
-- {name: TRIVET_ANNOUNCE, value: {{ .Values.external.announce | default (printf "$(HOST_IP):%d$(POD_INDEX)" (div .Values.external.nodePortBase 10)) | quote }}}
+{{ include "trivet.announceEnv" . }}
 {{- end }}
 {{- with .Values.standby }}
 {{- with .of }}

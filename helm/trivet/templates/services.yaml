@@ -74,14 +74,12 @@ spec:
     {{- toYaml (merge (dict "statefulset.kubernetes.io/pod-name" $pod) $selector) | nindent 4 }}
   ports:
     {{- range $name, $port := omit (include "trivet.ports" $ | fromYaml) "classic" }}
-    {{- if or (eq $.Values.external.type "LoadBalancer") (eq (toString $port) (include "trivet.port" $)) }}
     - name: {{ $name }}
       port: {{ $port }}
       targetPort: {{ $name }}
       {{- if eq $.Values.external.type "NodePort" }}
-      nodePort: {{ add $.Values.external.nodePortBase $i }}
+      nodePort: {{ add (get (include "trivet.nodePortBases" $ | fromYaml) $name) $i }}
       {{- end }}
-    {{- end }}
     {{- end }}
 {{- end }}
 {{- end }}
