@@ -9,6 +9,7 @@
 //	go test ... -run TestCuts/huey -args -cuts 300 -kills 80   workers' nodes and connections end
 //	go test ... -run TestDefaults               nodes without flags, through a transfer and a kill of the leader
 //	go test ... -run 'TestExamples|TestDjango'  the code in the docs and in the chart's notes
+//	go test ... -run TestTeams                  three teams and a cache, each with its own user and quota
 //	go test ... -run TestSpread                 no kills, compared with a redis-server
 //	go test ... -run TestRecipes -args -jobs 40 -kills 2   the applications of docs/recipes.md
 //	go test ... -run TestMove -args -move-keys 2000000     from Redis to trivet and back, while workers run
