@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"cmp"
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
@@ -40,16 +41,16 @@ func readFile(t *testing.T, path string) string {
 func TestSettings(t *testing.T) {
 	for settings, want := range map[string]string{
 		`db-maxmemory: "2=8mb 3=1gb", databases: 64`: "--databases=64|--db-maxmemory=2=8mb 3=1gb",
-		`maxmemory: 1000000000`:                      "--maxmemory=1000000000",
+		`maxmemory: 1000000000`:                      "--max-memory=1000000000",
 		`work-limit: 1e+12`:                          "--work-limit=1000000000000",
 		`work-limit: "9007199254740993"`:             "--work-limit=9007199254740993",
-		`slowlog-log-slower-than: -1, timeout: 0`:    "--slowlog-log-slower-than=-1|--timeout=0",
+		`slowlog-log-slower-than: -1, timeout: 0`:    "--slowlog-log-slower-than=-1|--idle-timeout=0",
 		`protected-mode: no`:                         "--protected-mode=no",
 		`protected-mode: true`:                       "--protected-mode=yes",
 		`notify-keyspace-events: ""`:                 "--notify-keyspace-events=",
 		`notify-keyspace-events: "K$"`:               "--notify-keyspace-events=K$$",
 		`queue-limits: "a: #b=1 $(POD_NAME)=2"`:      "--queue-limits=a: #b=1 $$(POD_NAME)=2",
-		`timeout: null, maxclients: 5`:               "--maxclients=5",
+		`timeout: null, maxclients: 5`:               "--max-clients=5",
 	} {
 		var got []string
 		for _, arg := range at(t, nodePod(t, objects(t, mustRender(t, "settings: {"+settings+"}"))), "containers", 0, "args").([]any) {
@@ -75,21 +76,30 @@ func TestSettings(t *testing.T) {
 		"{settings: {maxclients: 5}, server: {maxClients: 10000}}":             "settings.maxclients and server.maxClients",
 		"{settings: {queue-limits: a=1}, server: {queueLimits: {b: {}}}}":      "settings.queue-limits and server.queueLimits",
 		"{settings: {worker-users: a}, server: {workerUsers: [b]}}":            "settings.worker-users and server.workerUsers",
-		"{settings: {timeout: 1}, server: {extraArgs: [--timeout=2]}}":         "settings.timeout and --timeout in server.extraArgs",
+		"{settings: {timeout: 1}, server: {extraArgs: [--idle-timeout=2]}}":    "settings.timeout and --idle-timeout in server.extraArgs",
 		"{settings: {maxmemory: 1gb}, server: {extraArgs: [--max-memory=2g]}}": "settings.maxmemory and --max-memory",
 		"{settings: {protected-mode: yes}, auth: {enabled: false}}":            "would refuse every client",
 	})
 }
 
-// TestSchemaKnowsSettings compares the schema's names with the page that is generated from the server's.
+// TestSchemaKnowsSettings compares the chart's settings and their flags with the pages that are generated from the server's.
 func TestSchemaKnowsSettings(t *testing.T) {
 	var schema any
 	if err := json.Unmarshal([]byte(readFile(t, chartDir+"/values.schema.json")), &schema); err != nil {
 		t.Fatal(err)
 	}
 	var want []string
-	for _, row := range regexp.MustCompile("(?m)^\\| `([a-z-]+)` \\|").FindAllStringSubmatch(readFile(t, "../docs/config.md"), -1) {
-		want = append(want, row[1])
+	flags := readFile(t, "../docs/cli-reference.md")
+	for _, row := range regexp.MustCompile("(?m)^\\| `([a-z-]+)` \\|.*?(?:Its flag is `--(.*)`|(It has no flag))? \\|$").FindAllStringSubmatch(readFile(t, "../docs/config.md"), -1) {
+		name, flag := row[1], "--"+cmp.Or(row[2], row[1])
+		if row[3] != "" {
+			continue
+		}
+		want = append(want, name)
+		got := at(t, nodePod(t, objects(t, mustRender(t, "settings: {"+name+": x}"))), "containers", 0, "args", 1)
+		if got != flag+"=x" || !strings.Contains(flags, " "+flag+" ") {
+			t.Errorf("%s is passed as %s, want %s of docs/cli-reference.md", name, got, flag)
+		}
 	}
 	slices.Sort(want)
 	if got := at(t, schema, "properties", "settings", "propertyNames", "enum"); fmt.Sprint(got) != fmt.Sprint(want) {

@@ -1,3 +1,8 @@
+{{/* The flag of a setting. */}}
+{{- define "trivet.settingFlag" -}}
+{{ get (dict "maxclients" "max-clients" "maxmemory" "max-memory" "maxmemory-clients" "max-client-memory" "timeout" "idle-timeout") . | default . }}
+{{- end }}
+
 {{/* The flags for .Values.settings, as a list. */}}
 {{- define "trivet.settingFlags" -}}
 {{- range $name, $value := .Values.settings }}
@@ -17,7 +22,7 @@
 {{- $text = printf "%.0f" $value }}
 {{- end }}
 {{- /* Kubernetes expands $(NAME) in arguments, and turns $$ into $. */}}
-- {{ printf "--%s=%s" $name $text | replace "$" "$$" | toJson }}
+- {{ printf "--%s=%s" (include "trivet.settingFlag" $name) $text | replace "$" "$$" | toJson }}
 {{- end }}
 {{- end }}
 {{- end }}
@@ -26,7 +31,6 @@
 {{- define "trivet.validateSettings" -}}
 {{- $server := .Values.server }}
 {{- $values := dict "maxclients" "maxClients" "maxmemory" "maxMemory" "queue-limits" "queueLimits" "worker-users" "workerUsers" }}
-{{- $aliases := dict "maxclients" "max-clients" "maxmemory" "max-memory" "maxmemory-clients" "max-client-memory" }}
 {{- range $name, $value := .Values.settings }}
 {{- if not (kindIs "invalid" $value) }}
 {{- if get $server (get $values $name) }}
@@ -34,7 +38,7 @@
 {{- end }}
 {{- range $server.extraArgs }}
 {{- $flag := regexFind "^[^=]*" . | trimPrefix "--" }}
-{{- if has $flag (list $name (get $aliases $name | default $name)) }}
+{{- if eq $flag (include "trivet.settingFlag" $name) }}
 {{- fail (printf "settings.%s and --%s in server.extraArgs are the same setting: give one" $name $flag) }}
 {{- end }}
 {{- end }}
