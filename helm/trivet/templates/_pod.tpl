@@ -32,6 +32,9 @@ spec:
       imagePullPolicy: {{ .Values.image.pullPolicy }}
       args:
         - serve
+        {{- with include "trivet.settingFlags" . | trim }}
+        {{- . | nindent 8 }}
+        {{- end }}
         {{- with .Values.server.extraArgs }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
@@ -48,8 +51,12 @@ spec:
         {{- toYaml . | nindent 8 }}
       {{- end }}
       ports:
-        - {name: redis, containerPort: 6379}
-        - {name: classic, containerPort: 31337}
+        {{- $ports := include "trivet.ports" . | fromYaml }}
+        {{- range $name := list "redis" "redis-tls" "classic" "sentinel" }}
+        {{- with get $ports $name }}
+        - {name: {{ $name }}, containerPort: {{ . }}}
+        {{- end }}
+        {{- end }}
         - {name: http, containerPort: 8379}
         - {name: peer, containerPort: 7379}
         - {name: gossip-tcp, containerPort: 7946}
@@ -97,7 +104,7 @@ spec:
         {{- if .Values.gossip.encrypted }}
         - {name: gossip, mountPath: /etc/trivet/gossip, readOnly: true}
         {{- end }}
-        {{- if .Values.auth.usersSecret }}
+        {{- if include "trivet.usersSecret" . }}
         - {name: users, mountPath: /etc/trivet/users, readOnly: true}
         {{- end }}
         {{- if .Values.tls.enabled }}
