@@ -113,5 +113,4 @@ var (
 	DatabaseQuotas     = since(6, nodes, "A database can have a quota, and a policy for evicting its own keys.")
 	UserDatabases      = since(6, all, "ACL rules can confine a user to some databases.")
 	ConfiguredSettings = since(6, nodes, "The leader puts the settings of its configuration into the log.")
-	SubscriberCounts   = since(6, nodes, "PUBLISH counts the subscribers of all nodes.")
 )

@@ -47,7 +47,11 @@ func newPair(t *testing.T) *pair {
 
 func (p *pair) call(ctx context.Context, _ string, update []byte) ([]byte, error) {
 	p.calls.Add(1)
-	time.Sleep(time.Millisecond)
+	select {
+	case <-time.After(time.Millisecond):
+	case <-ctx.Done(): // time stops when the test ends
+		return nil, ctx.Err()
+	}
 	weather := p.weather.Load()
 	switch weather {
 	case refused:
