@@ -35,7 +35,7 @@ func metricsOf(t *testing.T, n *cluster.Node) string {
 // node of a cluster, so that none waits for a name that is not there.
 func TestMonitoring(t *testing.T) {
 	t.Parallel()
-	c := cluster.Steady(t, 3, "--queue-metrics", "jobs,3/jobs,set,zset,stream,gone", "--queue-limits", "mail=4")
+	c := cluster.Steady(t, 3, "--queue-metrics", "jobs,3/jobs,set,zset,stream,gone", "--queue-limits", "mail=4", "--db-maxmemory", "0=1gb")
 	leader := c.Settled()
 	conn := leader.Client()
 	defer conn.Close()
@@ -55,7 +55,8 @@ func TestMonitoring(t *testing.T) {
 	var text string
 	c.Until("all members answer, and the queues are found", cluster.Patience, func(context.Context) bool {
 		text = metricsOf(t, leader)
-		return strings.Contains(text, "\ntrivet_voters_reachable 3\n") && strings.Contains(text, `trivet_queue_limit_ratio{db="0",library="sidekiq",queue="mail"} 0.25`)
+		return strings.Contains(text, "\ntrivet_voters_reachable 3\n") && strings.Contains(text, `trivet_queue_limit_ratio{db="0",library="sidekiq",queue="mail"} 0.25`) &&
+			strings.Contains(text, `trivet_database_max_bytes{db="0"}`)
 	})
 	contains(t, text, "\ntrivet_members_reachable 3\n", "\ntrivet_voters 3\n",
 		fmt.Sprintf("\ntrivet_level %d\n", s.Node.NewestLevel), fmt.Sprintf("\ntrivet_newest_level %d\n", s.Node.NewestLevel),

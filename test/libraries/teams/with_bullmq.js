@@ -31,7 +31,7 @@ async function produce() {
 
 if (process.argv[2] === 'work') {
   // A job whose reply died with a node runs after this time, which is 30 s by default.
-  new Worker(NAME, shout, {connection, lockDuration: 10000, stalledInterval: 2000}).on('error', console.error);
+  new Worker(NAME, shout, {connection, lockDuration: 10000, stalledInterval: 2000, maxStalledCount: 100}).on('error', console.error);
 } else {
   produce();
 }
