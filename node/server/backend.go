@@ -1,9 +1,13 @@
 package server
 
-import "github.com/trivetdb/trivet/node/internal/backend"
+import (
+	"github.com/trivetdb/trivet/node/internal/backend"
+	"github.com/trivetdb/trivet/node/server/internal/pubsub"
+)
 
 // The contract between a node and its server. Package node/internal/backend explains each type.
 type (
+	Ports         = backend.Ports
 	Backend       = backend.Backend
 	Place         = backend.Place
 	Feeder        = backend.Feeder
@@ -14,10 +18,17 @@ type (
 	Status        = backend.Status
 	ClusterStatus = backend.ClusterStatus
 	Problem       = backend.Problem
+	Database      = backend.Database
 	FullQueue     = backend.FullQueue
 	LinkStatus    = backend.LinkStatus
 	FeedStatus    = backend.FeedStatus
 )
+
+// Peers are the other nodes, as far as they count this one's subscribers.
+type Peers = pubsub.Peers
+
+// RefreshCountsEvery is how often the node must call RefreshCounts.
+const RefreshCountsEvery = pubsub.RefreshEvery
 
 // What a Problem is about.
 const (

@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/node/internal/pressure"
 	"github.com/trivetdb/trivet/node/internal/spool"
 	"github.com/trivetdb/trivet/node/internal/stats"
@@ -39,29 +40,27 @@ import (
 type Options struct {
 	Backend      Backend               // the node; required
 	Passwords    []string              // of the default user; none: it needs none; see access.Control
-	MaxClients   int                   // connections to all listeners together, at least 1; CONFIG SET maxclients
 	Redirect     bool                  // a follower answers MOVED to what it cannot serve, instead of forwarding it
 	Linearizable bool                  // new connections read linearizably, instead of locally
 	SimpleDB     bool                  // the classic listeners speak simpledb's dialect, instead of classic
 	WriteTimeout time.Duration         // how long a client may stall while others wait for it; default 30 s
 	GuestTime    time.Duration         // how long a client may take to authenticate and to send its first command; default 60 s
 	ClientMemory int64                 // bytes for all clients together, beyond which they wait in turn; default: no limit; CONFIG SET maxmemory-clients
-	Unprotected  bool                  // serve clients from other machines without a password; CONFIG SET protected-mode
 	Name         string                // of the node, for CLIENT LIST
 	FirstID      int64                 // client IDs begin after it: they must be unique in the cluster
 	Version      string                // of trivet, for INFO
 	RedisVersion string                // that HELLO and INFO report; default: the one whose commands trivet has
 	RunID        string                // of this process, 40 hexadecimal digits
 	RedisAddr    string                // host:port that Redis clients connect to, for INFO
-	ClassicAddr  string                // the same for classic clients
-	TLS          bool                  // the listeners speak TLS, for CLUSTER SHARDS
+	TLS          bool                  // that port speaks TLS
+	ClassicAddr  string                // host:port that classic clients connect to; "" for none
 	Log          *slog.Logger          // default: none
 	Registerer   prometheus.Registerer // where metrics go; default: nowhere
 	Catalog      *queues.Catalog       // answers QUEUE LIST; default: that replies null
 	Queues       *queues.Recorder      // answers QUEUE HISTORY; default: one without samples
 	Feeder       Feeder                // serves PSYNC; default: replication is refused
-	// WorkerUsers names the users of workers, separated by spaces; CONFIG SET worker-users.
-	WorkerUsers string
+	// Settings are the node's own values for those that CONFIG SET has not set.
+	Settings fsm.Configured
 	// RedirectAware is Redirect for leader-aware connections alone: those that CLUSTER has told the topology.
 	RedirectAware bool
 	// Views has the gauge of the heap, and may cancel backups. Default: nothing is measured.
@@ -82,6 +81,9 @@ type Options struct {
 	// AwaitAcknowledged waits until the node has applied all writes that it, or any node, has answered. If it has
 	// learned those of any node, it returns the time of a linearizable read, and otherwise 0. It may be nil.
 	AwaitAcknowledged func(ctx context.Context, anyNode bool) (now int64)
+	// Peers lets PUBLISH count the subscribers of other nodes. The node must then call RefreshCounts and ReceiveCounts.
+	// Default: only this node's count.
+	Peers *Peers
 	// OnSlow gets what SLOWLOG gets. It must not block.
 	OnSlow func(stats.SlowCommand)
 }
@@ -103,6 +105,7 @@ type Server struct {
 	maxReplies atomic.Int64 // client-output-buffer-limit normal: bytes; 0 is no limit
 	table      *command.Table
 	funcs      []localFunc // see bind
+	sentinel   *sentinel
 	log        *slog.Logger
 	ctx        context.Context // ends when the remaining connections are cut off
 	cancel     context.CancelFunc
@@ -172,15 +175,20 @@ func New(opts Options) *Server {
 		return replies, err
 	}})
 	s.admission = s.newAdmission()
-	s.Service = feed.New(s.conns, opts.Views)
+	users := func() *acl.Users { return s.KnownUsers() } // the Control is made below
+	if opts.Peers != nil {
+		s.Service = feed.NewInCluster(s.conns, opts.Views, users, *opts.Peers)
+	} else {
+		s.Service = feed.New(s.conns, opts.Views, users)
+	}
 	s.Control = access.New(access.Config{
 		Passwords: opts.Passwords, Table: s.table, Backend: opts.Backend, Clients: s.conns, Hub: &s.Hub, Log: &s.aclLog, Settings: &s.settings,
 		Protected: func() bool { return s.config.Value("protected-mode") == "yes" },
 	})
 	s.latency = latency.New(s.table, opts.OnSlow)
 	s.config = &config.Parameters{
-		Settings: &s.settings, Backend: opts.Backend, MaxClients: opts.MaxClients, ClientMemory: opts.ClientMemory, RedisAddr: opts.RedisAddr,
-		Unprotected: opts.Unprotected, WorkerUsers: opts.WorkerUsers, Users: s.KnownUsers,
+		Settings: &s.settings, Backend: opts.Backend, ClientMemory: opts.ClientMemory, RedisAddr: opts.RedisAddr,
+		Users: s.KnownUsers,
 	}
 	s.admin = s.newOperatorService()
 	s.Configure(&fsm.Settings{})
@@ -190,15 +198,15 @@ func New(opts Options) *Server {
 	}
 	s.info = s.newReporter()
 	s.funcs = s.bind()
+	s.sentinel = s.newSentinel()
 	if opts.Registerer != nil {
 		s.info.Register(opts.Registerer)
 	}
 	return s
 }
 
-// Serve accepts connections of Redis clients, or of classic ones, until Shutdown, and
-// returns nil then. It closes l.
-func (s *Server) Serve(l net.Listener, classic bool) error {
+// Serve accepts the connections of a port until Shutdown, and returns nil then. It closes l.
+func (s *Server) Serve(l net.Listener, port Port) error {
 	s.chores.Do(func() {
 		go s.info.SampleRates(s.ctx)
 		go s.info.KeepHistory(s.ctx)
@@ -209,12 +217,12 @@ func (s *Server) Serve(l net.Listener, classic bool) error {
 		go s.pops.Run(s.ctx)
 		go s.admission.Run(s.ctx)
 	})
-	return s.conns.Serve(l, func(conn net.Conn) { s.accept(conn, classic) })
+	return s.conns.Serve(l, func(conn net.Conn) { s.accept(conn, port) })
 }
 
 // accept starts a session, or refuses the connection if there are too many.
-func (s *Server) accept(conn net.Conn, classic bool) {
-	se := newSession(s, conn, classic)
+func (s *Server) accept(conn net.Conn, port Port) {
+	se := newSession(s, conn, port)
 	room := s.usage.MaxConns(s.conns.Total(), func() bool { return s.admission.HasWorker(hostOf(conn)) })
 	if full := s.conns.Start(&se.Conn, min(s.maxClients(), room), se); full {
 		s.usage.Rejected(s.maxClients())
@@ -241,6 +249,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	graceful := ctx.Err() == nil
 	if s.conns.Stop(ctx) {
 		s.pops.Settle(ctx)
+		s.AwaitCounts() // or subscribers that move to another node would count twice
 		s.cancel()
 		return nil
 	}

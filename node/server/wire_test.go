@@ -1,7 +1,6 @@
 package server
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -51,14 +50,13 @@ func startOn(t testing.TB, memory transport.Network, opts Options) *fixture {
 	}
 	opts.RunID = strings.Repeat("ab", 20)
 	opts.Version = "0.0.0"
-	opts.MaxClients = cmp.Or(opts.MaxClients, 10_000)
 	f.Server = New(opts)
 	f.node.deliver, f.node.configure, f.node.called = f.Deliver, f.Configure, f.Called
 	f.node.users, f.node.refused, f.node.tracked = f.SetUsers, f.Refused, &f.Tracked
 	serve := func(classic bool) string {
 		l := f.listen()
 		served := make(chan error, 1)
-		go func() { served <- f.Serve(l, classic) }()
+		go func() { served <- f.Serve(l, plainPort(classic)) }()
 		t.Cleanup(func() {
 			f.Shutdown(t.Context())
 			if err := <-served; err != nil {
@@ -76,6 +74,14 @@ func startOn(t testing.TB, memory transport.Network, opts Options) *fixture {
 		}
 	})
 	return f
+}
+
+// plainPort describes the Redis port or the classic one, without TLS.
+func plainPort(classic bool) Port {
+	if classic {
+		return Port{Name: ClassicPort, Classic: true}
+	}
+	return Port{Name: RedisPort}
 }
 
 // listen returns a listener on a free port of the fixture's network.
@@ -247,7 +253,7 @@ func TestHalfClosedClientGetsItsReplies(t *testing.T) {
 }
 
 func TestMaxClients(t *testing.T) {
-	f := start(t, Options{MaxClients: 2})
+	f := start(t, Options{Settings: fsm.Configured{"maxclients": "2"}})
 	a := dial(t, f.redis)
 	a.ask("PING", "+PONG\r\n") // or the next client could take its place
 	dial(t, f.classic).ask("+PING", "+PONG\r\n")

@@ -3,8 +3,6 @@ package backend
 import (
 	"net"
 	"strconv"
-
-	"github.com/trivetdb/trivet/fsm"
 )
 
 // A Member is one node of the cluster.
@@ -18,9 +16,10 @@ type Member struct {
 	Applied uint64 `json:"applied"` // index of the log entry that its state holds
 	Lag     uint64 `json:"lag"`     // log entries behind the leader
 	Peer    string `json:"peer"`    // addresses, as host:port, for other nodes
-	Redis   string `json:"redis"`   // for Redis clients
-	Classic string `json:"classic"` // for classic clients
+	Redis   string `json:"redis"`   // for Redis clients: the main port, which is the plain one if there are two
+	Classic string `json:"classic"` // for classic clients; "" if that port is off
 	HTTP    string `json:"http"`    // for probes and metrics
+	Ports
 	Version string `json:"version"`
 	Machine string `json:"machine,omitempty"` // that it runs on; "" if it does not say
 	// Level is the cluster's level in the node's state, NewestLevel the highest one that
@@ -113,10 +112,14 @@ type Status struct {
 
 	Time TimeStatus `json:"time"`
 
+	Databases []Database `json:"databases,omitempty"`
+	// Overridden names the settings of its configuration that CONFIG SET has given another value.
+	Overridden  []string `json:"overridden_settings,omitempty"`
+	LeaderPorts Ports    `json:"-"` // see LeaderRedisFor
+
 	// These are only for INFO.
-	ExpiringHashes [fsm.Databases]int `json:"-"` // by database, the hashes with fields that expire
-	ExpiredFields  uint64             `json:"-"`
-	PopsInTransit  int                `json:"-"`
+	ExpiredFields uint64 `json:"-"`
+	PopsInTransit int    `json:"-"`
 }
 
 // A TimeStatus says how the cluster's time, by which keys expire, compares with the voters' clocks.

@@ -11,6 +11,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/node/internal/backend"
 	"github.com/trivetdb/trivet/node/internal/stats"
+	"github.com/trivetdb/trivet/node/server/internal/client"
 	"github.com/trivetdb/trivet/node/server/internal/counters"
 	"github.com/trivetdb/trivet/node/server/internal/pubsub"
 	"github.com/trivetdb/trivet/resp"
@@ -37,6 +38,7 @@ var sections = []section{
 	{"latencystats", true, writeLatencyStats},
 	{"cluster", false, writeCluster},
 	{"keyspace", false, writeKeyspace},
+	{"databases", false, writeDatabases},
 	{"raft", false, writeRaft},
 }
 
@@ -46,6 +48,7 @@ type report struct {
 	*Reporter
 	ctx    context.Context
 	status backend.Status
+	port   client.Port // of the client that asks
 	leads  bool
 	text   []byte
 }
@@ -59,15 +62,16 @@ func (r *report) line(name string, value any) {
 	r.text = append(fmt.Append(r.text, value), "\r\n"...)
 }
 
-// Info answers INFO. With claimLead the node describes itself as the primary even if it follows.
-func (s *Reporter) Info(ctx context.Context, args [][]byte, claimLead bool) resp.Value {
+// Info answers INFO, and leaves out the databases that are not shown. With claimLead the node describes itself as the primary even if it follows.
+func (s *Reporter) Info(ctx context.Context, args [][]byte, port client.Port, shown acl.Databases, claimLead bool) resp.Value {
 	wanted := map[string]bool{}
 	for _, arg := range args[1:] {
 		wanted[strings.ToLower(string(arg))] = true
 	}
 	all := wanted["all"] || wanted["everything"]
 	usual := len(args) == 1 || wanted["default"]
-	r := &report{Reporter: s, ctx: ctx, status: s.Backend.Status(), leads: s.Backend.Leads() || claimLead, text: make([]byte, 0, usualSize)}
+	r := &report{Reporter: s, ctx: ctx, port: port, status: s.Backend.Status(), leads: s.Backend.Leads() || claimLead, text: make([]byte, 0, usualSize)}
+	r.status.Databases = slices.DeleteFunc(r.status.Databases, func(d backend.Database) bool { return !shown.Has(d.DB) })
 	for _, sec := range sections {
 		if !all && !wanted[sec.name] && (sec.extra || !usual) {
 			continue
@@ -212,9 +216,17 @@ func writeErrorStats(r *report) {
 func writeCluster(r *report) { r.line("cluster_enabled", truth(r.Redirect)) }
 
 func writeKeyspace(r *report) {
-	for _, db := range slices.Sorted(maps.Keys(r.status.Keys)) {
-		n := r.status.Keys[db]
-		r.line(fmt.Sprintf("db%d", db), fmt.Sprintf("keys=%d,expires=%d,avg_ttl=0,subexpiry=%d", n[0], n[1], r.status.ExpiringHashes[db]))
+	for _, d := range r.status.Databases {
+		if d.Keys > 0 {
+			r.line(fmt.Sprintf("db%d", d.DB), fmt.Sprintf("keys=%d,expires=%d,avg_ttl=0,subexpiry=%d", d.Keys, d.Expiring, d.ExpiringHashes))
+		}
+	}
+}
+
+func writeDatabases(r *report) {
+	for _, d := range r.status.Databases {
+		r.line(fmt.Sprintf("database_%d", d.DB),
+			fmt.Sprintf("keys=%d,bytes=%d,maxmemory=%d,policy=%s,evicted_keys=%d,full=%d", d.Keys, d.Bytes, d.MaxBytes, d.Policy, d.EvictedKeys, truth(d.Full)))
 	}
 }
 
