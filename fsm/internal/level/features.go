@@ -109,8 +109,8 @@ var (
 
 	PartialDigests = since(6, nodes, "With over a million keys, each round of the audit compares a part of them.")
 
-	MoreDatabases      = since(6, nodes, "The setting `databases` can be raised to 256.")
-	DatabaseQuotas     = since(6, nodes, "A database can have a quota, and a policy for evicting its own keys.")
+	MoreDatabases      = since(6, writes, "The setting `databases` can be raised to 256.")
+	DatabaseQuotas     = since(6, writes, "A database can have a quota, and a policy for evicting its own keys.")
 	UserDatabases      = since(6, all, "ACL rules can confine a user to some databases.")
-	ConfiguredSettings = since(6, nodes, "The leader puts the settings of its configuration into the log.")
+	ConfiguredSettings = since(6, writes, "The leader puts the settings of its configuration into the log.")
 )
