@@ -55,7 +55,8 @@ func TestMonitoring(t *testing.T) {
 	var text string
 	c.Until("all members answer, and the queues are found", cluster.Patience, func(context.Context) bool {
 		text = metricsOf(t, leader)
-		return strings.Contains(text, "\ntrivet_voters_reachable 3\n") && strings.Contains(text, `trivet_queue_limit_ratio{db="0",library="sidekiq",queue="mail"} 0.25`)
+		return strings.Contains(text, "\ntrivet_voters_reachable 3\n") && strings.Contains(text, `trivet_queue_bytes{db="0",library="sidekiq",queue="mail"} `) &&
+			strings.Contains(text, `trivet_queue_limit_ratio{db="0",library="sidekiq",queue="mail"} 0.25`)
 	})
 	contains(t, text, "\ntrivet_members_reachable 3\n", "\ntrivet_voters 3\n",
 		fmt.Sprintf("\ntrivet_level %d\n", s.Node.NewestLevel), fmt.Sprintf("\ntrivet_newest_level %d\n", s.Node.NewestLevel),

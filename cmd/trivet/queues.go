@@ -27,9 +27,10 @@ keys, along with other lists and streams.
 IN/S and OUT/S are the jobs added and taken per second, averaged over the last
 minute. OLDEST is how long the first waiting job has been in the queue, or a
 delayed one is overdue. DRAIN estimates when the queue will be empty, if it is
-shrinking. STATUS says whether it is paused or read-only, how much of its
-limit it has reached, and how many running jobs are abandoned: their worker is
-gone, and "trivet release" returns them.`,
+shrinking. SIZE is that of the jobs in all states, and an estimate if each job
+has its own key. STATUS says whether the queue is paused or read-only, how much
+of its limit it has reached, and how many running jobs are abandoned: their
+worker is gone, and "trivet release" returns them.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			s, err := jobs.Connect(cmd.Context(), c)
@@ -65,16 +66,23 @@ gone, and "trivet release" returns them.`,
 
 func queuesTable(all []queues.Queue) display.Table {
 	rows := display.Table{WideColumns: 2, Header: []string{
-		"LIBRARY", "QUEUE", "WAITING", "RUNNING", "DELAYED", "FAILED", "IN/S", "OUT/S", "OLDEST", "DRAIN", "WORKERS", "STATUS", "DB", "KEY",
+		"LIBRARY", "QUEUE", "WAITING", "RUNNING", "DELAYED", "FAILED", "IN/S", "OUT/S", "OLDEST", "DRAIN", "WORKERS", "SIZE", "STATUS", "DB", "KEY",
 	}}
 	if slices.ContainsFunc(all, func(q queues.Queue) bool { return q.DB != 0 }) {
 		rows.WideColumns = 1 // other commands need the database
 	}
 	for _, q := range all {
 		rows.Add(q.Library, q.Name, count(q.Waiting), count(q.Running), count(q.Delayed), count(q.Failed),
-			rate(q.In), rate(q.Out), age(q.Oldest), age(q.Drain), count(q.Workers), queueStatus(q), q.DB, strconv.QuoteToGraphic(q.Key))
+			rate(q.In), rate(q.Out), age(q.Oldest), age(q.Drain), count(q.Workers), queueSize(q), queueStatus(q), q.DB, strconv.QuoteToGraphic(q.Key))
 	}
 	return rows
+}
+
+func queueSize(q queues.Queue) string {
+	if q.Bytes == nil {
+		return unknown
+	}
+	return display.Bytes(float64(*q.Bytes))
 }
 
 func queueStatus(q queues.Queue) string {

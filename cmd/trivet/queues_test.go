@@ -40,7 +40,7 @@ func TestQueues(t *testing.T) {
 	if got := row(t, list, "sidekiq"); got[1] != "default" || got[2] != "1" || got[3] != "0" {
 		t.Errorf("%s", list)
 	}
-	if got := row(t, list, "list"); got[1] != "mail:dead" || got[2] != "250" || got[3] != unknown || got[6] == "0.0" || got[6] == unknown {
+	if got := row(t, list, "list"); got[1] != "mail:dead" || got[2] != "250" || got[3] != unknown || got[6] == "0.0" || got[6] == unknown || got[12] != "KiB" {
 		t.Errorf("%s", list)
 	}
 	if got := row(t, list, "stream"); got[1] != "events:dead" || got[2] != "250" {

@@ -1,6 +1,7 @@
 package queues
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -38,10 +39,20 @@ func measureAll(c *wire.Client, all []Queue, known *model.ClientList) error {
 			if err := measure(&all[i], c, known); err != nil {
 				return err
 			}
+			if err := all[i].MeasureBytes(c); err != nil {
+				return err
+			}
 		}
 		all = all[n:]
 	}
 	return nil
+}
+
+// MeasureBytes sets the Bytes of a queue that was looked up. A lookup leaves that out, since few of its callers need it.
+func MeasureBytes(ctx context.Context, conn Conn, q *Queue) error {
+	c := q.Open(ctx, conn)
+	defer c.Leave()
+	return q.MeasureBytes(c)
 }
 
 // measure fills in the numbers, and what can be done. What the user may not read stays nil.

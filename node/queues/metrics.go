@@ -23,6 +23,7 @@ import (
 var (
 	labels        = []string{"db", "library", "queue"}
 	jobsDesc      = prometheus.NewDesc("trivet_queue_jobs", "Jobs in recognized queues, by state. Leader only.", append([]string{"state"}, labels...), nil)
+	bytesDesc     = prometheus.NewDesc("trivet_queue_bytes", "Size of a queue's jobs in all states; an estimate if each job has its own key. Leader only.", labels, nil)
 	oldestDesc    = prometheus.NewDesc("trivet_queue_oldest_seconds", "Age of the first waiting or overdue job; 0 if there is none. Leader only.", labels, nil)
 	abandonedDesc = prometheus.NewDesc("trivet_queue_abandoned_jobs", "Jobs whose worker is gone, among a queue's first 200 running ones. Leader only.", labels, nil)
 	pausedDesc    = prometheus.NewDesc("trivet_queue_paused", "1 if a queue is paused. Leader only.", labels, nil)
@@ -53,7 +54,7 @@ type Collector struct {
 
 // Describe implements prometheus.Collector.
 func (*Collector) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{jobsDesc, oldestDesc, abandonedDesc, pausedDesc, limitDesc, addedDesc, removedDesc} {
+	for _, d := range []*prometheus.Desc{jobsDesc, bytesDesc, oldestDesc, abandonedDesc, pausedDesc, limitDesc, addedDesc, removedDesc} {
 		ch <- d
 	}
 }
@@ -66,12 +67,17 @@ func (c *Collector) Collect(ch chan<- prometheus.Metric) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), scrapeTime)
 	defer cancel()
-	for _, q := range c.choose(&wire.Client{Context: ctx, Conn: Conn{Do: do}}) {
+	conn := &wire.Client{Context: ctx, Conn: Conn{Do: do}}
+	defer conn.Leave()
+	for _, q := range c.choose(conn) {
 		names := []string{strconv.Itoa(q.DB), q.Library, labelValue(q.Name)}
 		for _, s := range countedStates {
 			if n := *q.Number(s); n != nil {
 				ch <- prometheus.MustNewConstMetric(jobsDesc, prometheus.GaugeValue, float64(*n), append([]string{string(s)}, names...)...)
 			}
+		}
+		if q.MeasureBytes(conn) == nil && q.Bytes != nil {
+			ch <- prometheus.MustNewConstMetric(bytesDesc, prometheus.GaugeValue, float64(*q.Bytes), names...)
 		}
 		if q.Oldest != nil {
 			ch <- prometheus.MustNewConstMetric(oldestDesc, prometheus.GaugeValue, *q.Oldest, names...)
@@ -94,7 +100,6 @@ func (c *Collector) Collect(ch chan<- prometheus.Metric) {
 
 // choose returns the queues to show, with their numbers. One that cannot be read is left out.
 func (c *Collector) choose(conn *wire.Client) (all []Queue) {
-	defer conn.Leave()
 	c.mu.Lock()
 	cursor, shown := c.cursor, c.shown
 	c.mu.Unlock()

@@ -54,9 +54,12 @@ func (c *Console) queues(w http.ResponseWriter, r *http.Request, cl *client) {
 	answerResult(w, listing, err)
 }
 
-// showQueue adds whether ACL rules keep the user from the queue's actions, so that the page can
+// showQueue adds the size, and whether ACL rules keep the user from the queue's actions, so that the page can
 // say so in advance. Every action is a script that writes to the queue.
 func (c *Console) showQueue(r queueRequest) (any, error) {
+	if err := queues.MeasureBytes(r.Context(), r.conn, r.queue); err != nil {
+		return nil, err
+	}
 	probe := []string{"EVAL", "", "0"}
 	if r.queue.Key != "" {
 		probe = []string{"EVAL", "", "1", r.queue.Key}

@@ -130,6 +130,7 @@ func (k *Catalog) scanFor(d time.Duration) error {
 // Answer returns the reply to QUEUE LIST with some options. Allowed reports whether the user may run a command,
 // and is nil for the node itself.
 func (k *Catalog) Answer(ctx context.Context, options []string, allowed func(command []string) bool) (resp.Value, error) {
+	options, withBytes := cutWithBytes(options)
 	ask, ok := parseQuestion(options)
 	if !ok {
 		return resp.Err("ERR syntax error"), nil
@@ -157,6 +158,9 @@ func (k *Catalog) Answer(ctx context.Context, options []string, allowed func(com
 		for i := range found.Found {
 			found.Found[i].Alone = false
 		}
+	}
+	if withBytes && v.err == nil {
+		return found.encodeWithBytes(v.c)
 	}
 	return found.encode(), v.err
 }

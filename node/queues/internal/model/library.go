@@ -28,6 +28,7 @@ type Library struct {
 	StampsOnce bool // a job's time stays the same when it becomes due or is retried
 
 	Recognizer
+	Storage
 	Reader
 	Monitor
 	Editor

@@ -32,6 +32,8 @@ type Queue struct {
 	Deferred *int64 `json:"deferred"`
 	// Abandoned counts those of the first running jobs whose worker is gone.
 	Abandoned *int64 `json:"abandoned"`
+	// Bytes is the size of the jobs in all states. Only a listing and MeasureBytes set it.
+	Bytes *int64 `json:"bytes"`
 
 	In     *float64 `json:"in"`     // jobs a second that came to wait, over the last minute
 	Out    *float64 `json:"out"`    // and that were taken

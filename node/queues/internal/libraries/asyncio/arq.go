@@ -15,7 +15,8 @@ import (
 // Arq finds its default queue and those named after it, and others by what their workers report.
 var Arq = &model.Library{
 	Name: "arq", Queue: arqQueue, IDs: true, Owns: model.HasPrefix("arq:"), Reader: model.Reader{Decode: decodeArq},
-	Editor: model.Editor{Polls: true},
+	Storage: model.Storage{JobKey: func(_ *model.Queue, id string) string { return "arq:job:" + id }},
+	Editor:  model.Editor{Polls: true},
 	Recognizer: model.Recognizer{
 		Markers: []wire.Pattern{wire.Glob("zset", arqDefault+"*"), arqReport},
 		ShownBy: func(_ *wire.Client, key string) ([]model.Entry, error) {

@@ -20,7 +20,8 @@ var SAQ = &model.Library{
 			model.Waiting: place.At(prefix+"queued", place.Front), model.Running: place.At(prefix+"active", place.Front), model.Delayed: place.Between(prefix+"incomplete", 1, "+inf").Timed(place.ByScore),
 		}}
 	},
-	IDs: true, StampsOnce: true, Reader: model.Reader{Decode: decodeSAQ}, Owns: model.HasPrefix("saq:"),
+	Storage: model.Storage{JobKey: func(_ *model.Queue, key string) string { return key }},
+	IDs:     true, StampsOnce: true, Reader: model.Reader{Decode: decodeSAQ}, Owns: model.HasPrefix("saq:"),
 }
 
 func decodeSAQ(c *wire.Client, _ *model.Queue, e place.Element, j *model.Job) {

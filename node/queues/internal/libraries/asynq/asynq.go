@@ -32,6 +32,7 @@ var Library = &model.Library{
 		}}
 	},
 	IDs: true, Owns: model.HasPrefix("asynq:"), Bookkeeping: `^asynq:(servers|workers|schedulers|queues)$`,
+	Storage: model.Storage{JobKey: func(q *model.Queue, id string) string { return asynqPrefix(q.Name) + "t:" + id }},
 	Reader: model.Reader{Decode: decodeAsynq, Reads: func(q *model.Queue, e place.Element) [][]any {
 		return [][]any{{"HGETALL", asynqPrefix(q.Name) + "t:" + e.Text}}
 	}},

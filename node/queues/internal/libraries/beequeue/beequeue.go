@@ -21,7 +21,8 @@ var Library = &model.Library{
 			model.Delayed: place.At(prefix+"delayed", place.Front).Timed(place.ByScore), model.Failed: place.At(prefix+"failed", place.Front),
 		}}
 	},
-	IDs: true, StampsOnce: true, Reader: model.Reader{Decode: decodeBee}, Restorer: &model.Restorer{ByKeys: true, Counters: []string{"id"}},
+	Storage: model.Storage{JobHashes: func(q *model.Queue) []string { return []string{q.Prefix + "jobs"} }},
+	IDs:     true, StampsOnce: true, Reader: model.Reader{Decode: decodeBee}, Restorer: &model.Restorer{ByKeys: true, Counters: []string{"id"}},
 }
 
 // beeDefault is the prefix that names leave out.

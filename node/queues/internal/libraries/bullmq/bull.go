@@ -27,6 +27,7 @@ var Bull = &model.Library{
 		}}
 	},
 	IDs: true, StampsOnce: true,
+	Storage:  bullStorage,
 	Reader:   model.Reader{Decode: decodeBull, Reads: bullReads, Log: bullLog},
 	Monitor:  model.Monitor{Schedulers: bullSchedulers},
 	Restorer: &model.Restorer{ByKeys: true, Counters: []string{"id"}},

@@ -36,6 +36,7 @@ var Library = &model.Library{
 		}}
 	},
 	IDs: true, StampsOnce: true, Bookkeeping: `.:.+:meta$|^bull:.+:(events|marker)$`,
+	Storage: bullStorage,
 	Reader:  model.Reader{Decode: decodeBull, Reads: bullReads, Log: bullLog, Relative: bullRelative},
 	Monitor: model.Monitor{Inspect: inspectBullMQ, Refine: noteLowestPriority, Workers: bullMQWorkers, Schedulers: bullSchedulers, Abandoned: unlocked},
 	Editor: model.Editor{
@@ -49,6 +50,8 @@ func isBullMQ(c *wire.Client, name string) (bool, error) {
 	meta, err := c.Texts("HMGET", name+":meta", "opts.maxLenEvents", "version")
 	return len(meta) == 2 && (meta[0] != "" || strings.HasPrefix(meta[1], "bullmq")), err
 }
+
+var bullStorage = model.Storage{JobKey: func(q *model.Queue, id string) string { return q.Prefix + id }}
 
 func bullReads(q *model.Queue, e place.Element) [][]any {
 	return [][]any{{"HGETALL", q.Name + ":" + e.Text}}

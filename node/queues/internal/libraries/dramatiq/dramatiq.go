@@ -20,6 +20,7 @@ var Library = &model.Library{
 	Name: "dramatiq", Queue: dramatiqQueue, Owns: model.HasPrefix(dramatiqDefault), Bookkeeping: `:__heartbeats__$`,
 	IDs: true, HidesIDs: true, StampsOnce: true,
 	Recognizer: model.Recognizer{Markers: dramatiqMarkers, Guess: guessDramatiq, Exists: dramatiqExists},
+	Storage:    model.Storage{JobHashes: func(q *model.Queue) []string { return []string{q.Key + ".msgs", q.Key + ".XQ.msgs"} }},
 	Reader:     model.Reader{Decode: decodeDramatiq},
 	Monitor:    model.Monitor{Abandoned: heartbeatsMissed},
 	Editor: model.Editor{

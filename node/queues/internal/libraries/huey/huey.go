@@ -31,6 +31,7 @@ var Library = &model.Library{
 		}}
 	},
 	Owns: model.HasPrefix("huey."), HidesIDs: true,
+	Storage: model.Storage{JobHashes: func(q *model.Queue) []string { return []string{itemsPrefix + q.Name, "huey.results." + q.Name} }},
 	Reader: model.Reader{
 		Decode: decodeHuey, Outcome: hueyOutcome,
 		NoOutcome: "; huey records running tasks only with acks=True, drops a result once it is read, and stores None only with store_none",

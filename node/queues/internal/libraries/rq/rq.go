@@ -34,6 +34,7 @@ var Library = &model.Library{
 		}}
 	},
 	IDs: true, Owns: model.HasPrefix(defaultPrefix), Bookkeeping: `^rq:(workers|queues)(:|$)`,
+	Storage: model.Storage{JobKey: func(q *model.Queue, id string) string { return prefixOf(q.Entry).job(id) }},
 	Reader:  model.Reader{Decode: decodeRQ, Reads: rqReads, Relative: rqRelative, NoOutcome: "; canceled jobs and those behind a rate limit are not shown"},
 	Monitor: model.Monitor{Workers: rqWorkers, Abandoned: workersGone, Schedulers: rqSchedulers, Inspect: model.PausedBy(func(q *model.Queue) string { return prefixOf(q.Entry).key("suspended") })},
 	Editor: model.Editor{

@@ -32,6 +32,7 @@ import { request } from '../../api.js'
  * @property {number | null} deferred
  * @property {number | null} failed
  * @property {number | null} completed
+ * @property {number | null} bytes
  * @property {number | null} in
  * @property {number | null} out
  * @property {number | null} oldest

@@ -3,7 +3,7 @@
 import { h } from '../../dom.js'
 import { redraw, refresh } from '../../update.js'
 import { sentence } from '../../api.js'
-import { count, plural } from '../../format.js'
+import { bytes, count, plural } from '../../format.js'
 import { table } from '../../table.js'
 import { listQueues } from './api.js'
 import { badges, drain, firstState, flags, link, oldest, rate } from './status.js'
@@ -56,6 +56,7 @@ const columns = [
   { head: 'Running', number: true, cell: q => count(q.running) },
   { head: 'Delayed', number: true, cell: q => count(q.delayed) },
   { head: 'Failed', number: true, cell: q => q.failed ? h('strong', { class: 'bad' }, count(q.failed)) : count(q.failed) },
+  { head: 'Size', number: true, cell: q => bytes(q.bytes) },
   { head: 'Workers', number: true, cell: q => count(q.workers) },
   { head: 'In', number: true, cell: q => rate(q.in) },
   { head: 'Out', number: true, cell: q => rate(q.out) },

@@ -4,7 +4,7 @@ import { h } from '../../dom.js'
 import { refusals } from '../../api.js'
 import { button } from '../../action.js'
 import { refresh } from '../../update.js'
-import { ago, count } from '../../format.js'
+import { ago, bytes, count } from '../../format.js'
 import { table } from '../../table.js'
 import { label, queueAction } from './actions.js'
 import { getHistory, getQueue, getWorkers, resultsOf } from './api.js'
@@ -51,7 +51,7 @@ export async function loadQueue(which, wanted) {
 /** @param {QueuePage} page */
 export function renderQueue({ queue, history, workers, jobs, refused }) {
   const toggle = queue.paused ? 'resume' : 'pause', state = jobs?.pager.state
-  const facts = [['Workers', count(queue.workers)], ['In', rate(queue.in)], ['Out', rate(queue.out)], ['Oldest', oldest(queue)], ['Drains in', drain(queue)]]
+  const facts = [['Workers', count(queue.workers)], ['Size', bytes(queue.bytes)], ['In', rate(queue.in)], ['Out', rate(queue.out)], ['Oldest', oldest(queue)], ['Drains in', drain(queue)]]
   if (queue.limit) facts.push(['Limit', limitText(queue)])
   return h('div', { class: 'queue', 'data-key': queue.id },
     h('p', {}, h('a', { href: '#/queues' }, '← All queues')),
