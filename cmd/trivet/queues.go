@@ -59,7 +59,7 @@ worker is gone, and "trivet release" returns them.`,
 	addWideFlag(cmd, f)
 	cmd.Flags().IntVar(&query.Count, "count", 0, "list at most this many queues (default: 2500, the most)")
 	cmd.Flags().StringVar(&query.Cursor, "cursor", "", "go on where the previous page has ended (default: the first page)")
-	cmd.Flags().StringVar(&query.Search, "search", "", "list only queues whose library or name contains this text (default: all)")
+	cmd.Flags().StringVar(&query.Search, "search", "", "list only queues whose library or name contains each of these words (default: all)")
 	cmd.Flags().IntVar(&db, "db", 0, "list only the queues of this database (default: all)")
 	return cmd
 }

@@ -55,7 +55,7 @@ func TestOnNode(t *testing.T) {
 		{"MoveToNamespace", testMoveToNamespace}, {"Results", testResults}, {"ReusedIDs", testReusedIDs},
 		{"TakenAgain", testTakenAgain}, {"CeleryTakers", testCeleryTakers}, {"RunningChild", testRunningChild},
 		{"ReleasedPriority", testReleasedPriority}, {"SetAsideWithPriority", testSetAsideWithPriority},
-		{"Bytes", testBytes}, {"BytesWithLargeJob", testBytesWithLargeJob},
+		{"Bytes", testBytes}, {"BytesWithLargeJob", testBytesWithLargeJob}, {"ExpiredJobs", testExpiredJobs}, {"NotDue", testNotDue},
 		{"NoPlainList", testNoPlainList}, {"SeparatorInName", testSeparatorInName}, {"SlowScan", testSlowScan}, {"Restart", testRestart},
 	} {
 		t.Run(c.name, func(t *testing.T) {

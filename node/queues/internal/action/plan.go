@@ -4,6 +4,7 @@ package action
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/trivetdb/trivet/node/queues/internal/libraries/plain"
@@ -58,6 +59,9 @@ func NewPlan(ctx context.Context, conn wire.Conn, q *model.Queue, r model.Reques
 		}
 	}
 	x.postpone(x.Last)
+	for _, why := range slices.Sorted(maps.Keys(p.Refused)) {
+		p.WarnOf(p.Refused[why], "job", "This skips %s: %s.", why)
+	}
 	if p.Count > 0 {
 		p.Warn("%s", q.Lib.Warnings[r.Action])
 	}

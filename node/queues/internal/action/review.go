@@ -68,8 +68,24 @@ func (x *execution) admit(c *wire.Client, reviews []model.Review, batch []place.
 	}
 	for _, e := range batch {
 		x.count(e)
+		x.foresee(e)
 	}
 	return len(batch), nil
+}
+
+// foresee counts a job that a step will skip, if the job itself tells that.
+func (x *execution) foresee(e place.Element) {
+	if x.Request.Action == model.Move {
+		return
+	}
+	_, why := x.destination(e)
+	if why == "" {
+		return
+	}
+	if x.Refused == nil {
+		x.Refused = map[string]int64{}
+	}
+	x.Refused[why]++
 }
 
 // reviewHeldJobs counts the deferred jobs among delayed ones.

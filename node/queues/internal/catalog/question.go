@@ -80,12 +80,12 @@ func (v *visit) answer(q Question) (a answer) {
 }
 
 func (v *visit) page(q ListQuery) (found []model.Entry, next string) {
-	first, search := start, strings.ToLower(q.Search)
+	first, search := start, strings.Fields(strings.ToLower(q.Search))
 	if q.Cursor != "" {
 		first, _ = libraries.ParseID(q.Cursor)
 	}
 	for e := range v.from(first) {
-		if q.DB != nil && e.DB != *q.DB || search != "" && !strings.Contains(strings.ToLower(e.Lib.Name+" "+e.Name), search) || !v.listed(e) {
+		if q.DB != nil && e.DB != *q.DB || !hasWords(e, search) || !v.listed(e) {
 			continue
 		}
 		if len(found) == min(cmp.Or(q.Count, MaxListed), MaxListed) {
@@ -94,6 +94,13 @@ func (v *visit) page(q ListQuery) (found []model.Entry, next string) {
 		found = append(found, e)
 	}
 	return found, ""
+}
+
+// hasWords reports whether each of some words in lower case is part of an entry's library or name.
+func hasWords(e model.Entry, words []string) bool {
+	return !slices.ContainsFunc(words, func(word string) bool {
+		return !strings.Contains(e.Lib.Name, word) && !strings.Contains(strings.ToLower(e.Name), word)
+	})
 }
 
 // about returns the queues that have a name, or own a key of that name. It reads their keys, whatever the index has.
@@ -188,7 +195,7 @@ const MaxListed = 2500
 
 // A ListQuery asks for a page of queues.
 type ListQuery struct {
-	Search string // part of the library and the name, in any case
+	Search string // words that are part of the library or the name, in any case and order
 	Cursor string // the previous page's Next, or "" for the first page
 	Count  int    // 2500 by default, and at most
 	DB     *int   // nil for all

@@ -76,6 +76,8 @@ type Draft struct {
 	Question string   `json:"question"`
 	Warning  string   `json:"warning,omitempty"`
 	Creates  bool     `json:"creates,omitempty"` // Move makes a list or stream that is no known queue
+	// Refused counts, by reason, those of the jobs that are already known to be skipped.
+	Refused map[string]int64 `json:"refused,omitempty"`
 	// Held counts the running jobs that Request.Abandoned leaves out, because their workers may be alive.
 	Held int64 `json:"held,omitempty"`
 	// Unrecognized counts the jobs of a Move that the destination's workers may be unable to read.

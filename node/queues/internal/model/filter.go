@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"regexp"
 	"slices"
 	"strconv"
@@ -50,7 +51,8 @@ func inData(e place.Element, j *Job, search string) bool {
 		s = strings.ToLower(s)
 		return strings.Contains(s, search) || isUUID && strings.Contains(s, strings.ReplaceAll(search, "-", ""))
 	}
-	if found := inJSON(j.Data, has) || inJSON(j.Result, has); found || j.Data != nil {
+	found := inJSON(j.Data, has) || inJSON(j.Result, has) || inFormattedJSON(j.Data, search) || inFormattedJSON(j.Result, search)
+	if found || j.Data != nil {
 		return found
 	}
 	stored := payload.Unpack(cmp.Or(j.Stored, e.Text), payload.MaxSearched)
@@ -71,7 +73,22 @@ func inJSON(text json.RawMessage, has func(string) bool) bool {
 	}
 }
 
-// An ErrorGroup stands for the jobs whose errors differ only in numbers and IDs.
+// inFormattedJSON reports whether a search is a piece of a JSON text as it may be displayed: with other white space,
+// and without needless escapes.
+func inFormattedJSON(text json.RawMessage, search string) bool {
+	if !strings.ContainsAny(search, `":,[{`) {
+		return false
+	}
+	value := jsontext.Value(slices.Clone(text))
+	if value.Format(jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true)) != nil {
+		return false
+	}
+	return strings.Contains(withoutSpace(strings.ToLower(string(value))), withoutSpace(search))
+}
+
+func withoutSpace(s string) string { return strings.Join(strings.Fields(s), "") }
+
+// An ErrorGroup stands for the jobs whose errors differ only in IDs, and in numbers other than status codes.
 type ErrorGroup struct {
 	ID      string `json:"id"`    // for [Filter]
 	Error   string `json:"error"` // the first line, with # for numbers and IDs; "" for no error
@@ -119,25 +136,6 @@ func (q *Queue) Errors(ctx context.Context, conn wire.Conn, s State, cursor stri
 	})
 	slices.SortStableFunc(result.Groups, func(a, b ErrorGroup) int { return cmp.Compare(b.Count, a.Count) })
 	return result, err
-}
-
-// variable matches what differs between errors of the same cause: UUIDs, hexadecimal IDs and
-// numbers. The first alternative is a status code, which stays, because 404 and 503 are not the
-// same cause.
-var variable = regexp.MustCompile(`(?i)((?:http|status|code)[ :=]*\d{3}\b)|[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}|\b0x[0-9a-f]+|\b[0-9a-f]{8,}\b|\d+`)
-
-// maxPattern is how many bytes of an error decide its group.
-const maxPattern = 300
-
-func errorPattern(message string) string {
-	line, _, _ := strings.Cut(strings.TrimSpace(message), "\n")
-	line = variable.ReplaceAllStringFunc(line[:min(len(line), 4*maxPattern)], func(match string) string {
-		if start := strings.ToLower(match); strings.HasPrefix(start, "http") || strings.HasPrefix(start, "status") || strings.HasPrefix(start, "code") {
-			return match
-		}
-		return "#"
-	})
-	return strings.ToValidUTF8(strings.TrimSpace(line[:min(len(line), maxPattern)]), "\ufffd")
 }
 
 func groupID(pattern string) string { return strconv.FormatUint(xxhash.Sum64String(pattern), 36) }

@@ -33,6 +33,10 @@ type Job struct {
 
 	Abandoned bool `json:"abandoned,omitempty"` // it counts as running, but its worker is gone
 
+	// Refused says why some of its state's actions cannot work for this job.
+	Refused  map[Action]string `json:"refused,omitempty"`
+	Editable bool              `json:"editable,omitempty"` // a Retry may change its data; only [Queue.Job] finds that out
+
 	FinishedAt float64         `json:"finished_at,omitempty"` // of a completed job; Unix seconds
 	Result     json.RawMessage `json:"result,omitempty"`
 	Options    json.RawMessage `json:"options,omitempty"`
@@ -75,6 +79,8 @@ func (q *Queue) Job(ctx context.Context, conn wire.Conn, s State, name string) (
 		return Job{}, err
 	}
 	j := jobs[0]
+	q.markRefused(found[0], &j)
+	q.markEditable(c, found[0], &j)
 	if q.Lib.Log != nil {
 		if j.Log, err = q.Lib.Log(c, q, &j); err != nil && !wire.Replied(err) {
 			return Job{}, err
@@ -202,6 +208,7 @@ func (q *Queue) result(c *wire.Client, p place.Place, id string) (place.Element,
 		if err != nil {
 			return place.Element{}, Job{}, err
 		}
+		q.markRefused(found[0], &jobs[0])
 		return found[0], jobs[0], nil
 	}
 	return place.Element{}, Job{}, nil

@@ -77,6 +77,8 @@ type Editor struct {
 	AlwaysRuns bool   // RunNow also works if the queue is otherwise read-only
 	// Requeue says how plain.lua retries, runs or releases a job. It may refuse with a reason.
 	Requeue func(q *Queue, e place.Element) (to Push, refusal string)
+	// Refuses says why an action cannot work for a job, or returns "". It is for a library whose reviews choose the Requeue.
+	Refuses func(e place.Element, action Action) string
 	// Edit returns what a Retry stores for a job with other data. With Requeue, that is the element's new text.
 	Edit    func(c *wire.Client, q *Queue, e place.Element, data string) (string, error)
 	Reviews Reviews

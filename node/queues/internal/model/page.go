@@ -63,6 +63,9 @@ func (q *Queue) Page(ctx context.Context, conn wire.Conn, query Query) (Page, er
 		if err != nil {
 			return Page{}, err
 		}
+		for i, e := range found {
+			q.markRefused(e, &page.Jobs[i])
+		}
 	}
 	batch := count + 1 // one more tells whether there is a next page
 	if query.Filter != (Filter{}) || total < 0 {
@@ -74,6 +77,7 @@ func (q *Queue) Page(ctx context.Context, conn wire.Conn, query Query) (Page, er
 		}
 		if query.Matches(e, j) && !(direct && e.Text == query.Search) {
 			j.Stored = ""
+			q.markRefused(e, j)
 			page.Jobs = append(page.Jobs, *j)
 		}
 		return true

@@ -70,6 +70,9 @@ func lagOf(c *wire.Client, key string, g group) (int64, error) {
 	}
 	if g.lag > 0 { // it rests on a count that a client, or data level 3 after a trim, may have left too low
 		next, err := entries(c, "XRANGE", key, "("+g.last, "+", "COUNT", 1)
+		if err != nil && !wire.Fatal(err) && !wire.Denied(err) { // there is such an entry, and it is too large to read
+			return g.lag, nil
+		}
 		return g.lag * int64(len(next)), err
 	}
 	count := func(after, to string) (n int64, _ error) {

@@ -36,13 +36,13 @@ var Library = &model.Library{
 		Decode: decodeHuey, Outcome: hueyOutcome,
 		NoOutcome: "; huey records running tasks only with acks=True, drops a result once it is read, and stores None only with store_none",
 	},
-	Monitor: model.Monitor{Workers: consumers, Refine: countLeases, Abandoned: model.LeaseExpired},
+	Monitor: model.Monitor{Workers: consumers, Refine: refine, Abandoned: model.LeaseExpired},
 	Editor: model.Editor{
 		Actions: map[model.State][]model.Action{model.Delayed: {model.RunNow, model.Delete}}, Script: hueyLua,
 		Reviews:    model.Reviews{model.RunNow: reviewRun, model.Retry: reviewDeadLetters, model.Delete: reviewDeadLetters, model.Release: reviewRelease},
 		AlwaysRuns: true, // also with priorities
+		Refuses:    refusal,
 		Warnings: map[model.Action]string{
-			model.RunNow:  "huey schedules a task again if it is not due.",
 			model.Release: "A task that merely runs longer than lease_timeout also counts as abandoned, and then runs twice.",
 		},
 		NoRetry: noRetry,
@@ -222,13 +222,38 @@ func hueyKind(c *wire.Client, q *model.Queue) (string, error) {
 	return kind, nil
 }
 
+// refine corrects what holds only for a queue without acks or priorities.
+func refine(c *wire.Client, q *model.Queue, _ map[string]int64) {
+	countLeases(c, q)
+	if ranked, _ := c.Has("zset", q.Key); ranked && q.ReadOnly != "" {
+		q.ReadOnly = message.Printable(q.Name) + " has priorities (PriorityRedisHuey), so trivet cannot delete or move its waiting tasks"
+	}
+}
+
+// refusal says why an action cannot work for a task.
+func refusal(e place.Element, action model.Action) string {
+	if e.Holder == place.FromResults {
+		return "huey keeps only its error"
+	}
+	if action != model.RunNow {
+		return ""
+	}
+	_, _, eta := hueyHead(e.Text)
+	if now := time.Now(); eta.After(now) && e.At > float64(now.Unix()) { // one of the two is right; see hueyDue
+		return "it is not due, so huey would only schedule it again"
+	}
+	return ""
+}
+
+func requeueDue(q *model.Queue, e place.Element) (model.Push, string) {
+	return model.Push{Key: q.Key, Command: "LPUSH"}, refusal(e, model.RunNow)
+}
+
 // reviewRun finds out how the tasks have to be queued.
-func reviewRun(*wire.Client, *model.Draft) (model.Review, error) {
+func reviewRun(_ *wire.Client, d *model.Draft) (model.Review, error) {
+	d.Requeue = requeueDue
 	return model.Review{Conclude: func(c *wire.Client, p *model.Draft) error {
 		kind, err := hueyKind(c, p.Queue)
-		p.Requeue = func(q *model.Queue, _ place.Element) (model.Push, string) {
-			return model.Push{Key: q.Key, Command: "LPUSH"}, ""
-		}
 		switch {
 		case kind == "zset":
 			p.Requeue = requeueByPriority
@@ -266,5 +291,5 @@ func requeueByPriority(q *model.Queue, e place.Element) (model.Push, string) {
 		priority, _ = wire.Decimal(string(payload.AsJSON(f[5])))
 	}
 	stamp := binary.BigEndian.AppendUint64(nil, uint64(time.Now().UnixMicro()))
-	return model.Push{Key: q.Key, Command: "ZADD", Register: []string{place.FormatScore(-priority), string(stamp)}}, ""
+	return model.Push{Key: q.Key, Command: "ZADD", Register: []string{place.FormatScore(-priority), string(stamp)}}, refusal(e, model.RunNow)
 }

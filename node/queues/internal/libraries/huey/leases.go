@@ -101,7 +101,7 @@ func usesAcks(c *wire.Client, name string) bool {
 }
 
 // countLeases counts the dead letters as the failed jobs, since results have no count. It leaves out what huey does not track without acks.
-func countLeases(c *wire.Client, q *model.Queue, _ map[string]int64) {
+func countLeases(c *wire.Client, q *model.Queue) {
 	if !usesAcks(c, q.Name) {
 		q.Running = nil
 		q.States = slices.DeleteFunc(q.States, func(s model.State) bool { return s == model.Running })

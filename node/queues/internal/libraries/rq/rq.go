@@ -29,8 +29,8 @@ var Library = &model.Library{
 			model.Running:   slices.Concat(place.At(p.key("wip", name), place.Front), place.At(key+intermediate, place.Front)),
 			model.Delayed:   slices.Concat(place.InSorted(p.key("scheduled", name)).Timed(place.ByScore), place.InSorted(p.key("deferred", name)).Held()),
 			model.Deferred:  place.InSorted(p.key("deferred", name)).Held(),
-			model.Failed:    place.NewestFirst(p.key("failed", name)),
-			model.Completed: place.NewestFirst(p.key("finished", name)),
+			model.Failed:    place.NewestFirst(p.key("failed", name)).Unexpired(),
+			model.Completed: place.NewestFirst(p.key("finished", name)).Unexpired(),
 		}}
 	},
 	IDs: true, Owns: model.HasPrefix(defaultPrefix), Bookkeeping: `^rq:(workers|queues)(:|$)`,
