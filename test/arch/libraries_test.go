@@ -14,6 +14,9 @@ import (
 // knowLibraries are the packages that may know how a library stores its jobs.
 var knowLibraries = []string{"node/queues", "node/queues/...", inner + "level5", inner + "fsmtest", "test/..."}
 
+// sampleJobs is the file in which the demo acts as a library.
+const sampleJobs = "cmd/trivet/internal/demo/samples.go"
+
 const libraryNames = `(arq|asynq|bee ?queue|bull|bull ?mq|celery|dramatiq|huey|kombu|laravel|rq|saq|sidekiq|streaq|taskiq)`
 
 var (
@@ -62,7 +65,7 @@ func libraryKnowledge(path string, f *ast.File) (found []ast.Node) {
 // TestOnlyQueuesKnowLibraries keeps key names and payloads out of the server and the state machine.
 func TestOnlyQueuesKnowLibraries(t *testing.T) {
 	for _, f := range files(t) {
-		if f.test || matches(knowLibraries, f.dir) {
+		if f.test || matches(knowLibraries, f.dir) || f.path == sampleJobs {
 			continue
 		}
 		positions := token.NewFileSet()

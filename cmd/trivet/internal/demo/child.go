@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/trivetdb/trivet/cmd/trivet/internal/process"
 )
@@ -20,11 +21,17 @@ type child struct {
 	log                                string
 	cmd                                *exec.Cmd
 	role                               string
-	exit                               string // how the process ended; "" while it runs
+	exit                               string    // how the process ended; "" while it runs
+	restartAt                          time.Time // zero unless it is about to be restarted
+	returning                          bool      // it was restarted, and has not caught up yet
 }
 
 // start starts the process. Its log goes to a file next to its data directory.
-func (n *child) start(binary string, d *demo, join string) error {
+func (n *child) start(d *demo) error {
+	binary, err := os.Executable()
+	if err != nil {
+		return err
+	}
 	dir := filepath.Join(d.DataDir, n.name)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
@@ -35,19 +42,20 @@ func (n *child) start(binary string, d *demo, join string) error {
 		return err
 	}
 	defer log.Close()
-	n.cmd = exec.Command(binary, "serve", "--name", n.name, "--data", dir,
+	cmd := exec.Command(binary, "serve", "--name", n.name, "--data", dir,
 		"--redis", n.redis, "--classic", n.classic, "--peer", n.peer, "--gossip", n.gossip, "--http", n.http,
-		"--join", join, "--bootstrap-expect", strconv.Itoa(len(d.nodes)), "--on-follower", d.OnFollower)
-	n.cmd.Stdout, n.cmd.Stderr = log, log
+		"--join", d.nodes[0].gossip, "--bootstrap-expect", strconv.Itoa(len(d.nodes)), "--on-follower", d.OnFollower)
+	cmd.Stdout, cmd.Stderr = log, log
 	// The user's TRIVET_* variables, such as a password, are meant for other nodes.
-	n.cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "TRIVET_") })
-	n.cmd.Env = append(n.cmd.Env, "TRIVET_PEER_SECRET="+d.secret)
-	n.cmd.SysProcAttr = process.ChildAttributes()
-	if err := n.cmd.Start(); err != nil {
+	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "TRIVET_") })
+	cmd.Env = append(cmd.Env, "TRIVET_PEER_SECRET="+d.secret)
+	cmd.SysProcAttr = process.ChildAttributes()
+	if err := cmd.Start(); err != nil {
 		return err
 	}
+	n.cmd = cmd
 	go func() {
-		n.cmd.Wait()
+		cmd.Wait()
 		d.exits <- n
 	}()
 	return nil
@@ -55,6 +63,8 @@ func (n *child) start(binary string, d *demo, join string) error {
 
 // ready asks the node's readiness probe.
 func (n *child) ready(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.http+"/readyz", nil)
 	if err != nil {
 		return false

@@ -5,10 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"runtime"
-	"strings"
 	"syscall"
 	"time"
 
@@ -25,6 +23,8 @@ const startTimeout = 30 * time.Second
 type Config struct {
 	DataDir     string        // "" for a temporary directory that is removed at the end
 	OnFollower  string        // node.Auto, node.Redirect or node.Forward
+	BasePort    int           // the first of all ports; 0 for the usual ones
+	Jobs        bool          // keep sample queues busy
 	StopTimeout time.Duration // how long nodes get to stop before they are killed
 	Out         io.Writer
 }
@@ -64,6 +64,9 @@ func Run(ctx context.Context, cfg Config) error {
 	fmt.Fprintf(d.Out, "%s leads, %.1f s after the start.\n\n", leader.name, time.Since(began).Seconds())
 	d.print()
 	d.printHints(leader)
+	if d.Jobs {
+		defer startSamples(ctx, d.addresses())()
+	}
 	d.watch(ctx)
 	fmt.Fprintln(d.Out, "\nStopping the nodes ...")
 	return nil
@@ -71,28 +74,16 @@ func Run(ctx context.Context, cfg Config) error {
 
 // start picks free ports and starts the nodes.
 func (d *demo) start() error {
-	ports := portPicker{}
 	for i := range 3 {
-		n := &child{name: fmt.Sprintf("node-%d", i+1)}
-		for _, p := range []struct {
-			to   *string
-			base int
-		}{{&n.redis, 6379}, {&n.classic, 31337}, {&n.peer, 7379}, {&n.gossip, 7946}, {&n.http, 8379}} {
-			var err error
-			if *p.to, err = ports.next(p.base); err != nil {
-				return err
-			}
-		}
-		d.nodes = append(d.nodes, n)
+		d.nodes = append(d.nodes, &child{name: fmt.Sprintf("node-%d", i+1)})
+	}
+	if err := assignPorts(d.nodes, d.BasePort); err != nil {
+		return err
 	}
 	d.secret = node.NewSecret()
 	d.exits = make(chan *child, len(d.nodes))
-	binary, err := os.Executable()
-	if err != nil {
-		return err
-	}
 	for _, n := range d.nodes {
-		if err := n.start(binary, d, d.nodes[0].gossip); err != nil {
+		if err := n.start(d); err != nil {
 			return err
 		}
 	}
@@ -148,7 +139,7 @@ func role(s server.Status) string {
 	return s.Role
 }
 
-// watch prints the table again whenever the roles change, until ctx ends.
+// watch prints the table again whenever the roles change, and restarts nodes, until ctx ends.
 func (d *demo) watch(ctx context.Context) {
 	shown := d.roles()
 	for {
@@ -156,10 +147,10 @@ func (d *demo) watch(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case n := <-d.exits:
-			n.exit, n.role = n.cmd.ProcessState.String(), "gone"
-			fmt.Fprintf(d.Out, "\n%s (process %d) has ended: %s\n", n.name, n.cmd.Process.Pid, n.exit)
+			d.ended(n)
 		case <-time.After(300 * time.Millisecond):
 		}
+		d.revive(ctx)
 		d.pollRoles(ctx)
 		if now := d.roles(); now != shown && ctx.Err() == nil && d.stable() {
 			shown = now
@@ -169,11 +160,14 @@ func (d *demo) watch(ctx context.Context) {
 	}
 }
 
-// stable reports whether there is one leader, or too few nodes to elect one. The states in between
-// are not worth a table.
+// stable reports whether there is one leader, or too few nodes to elect one, and no node is catching up.
+// The states in between are not worth a table.
 func (d *demo) stable() bool {
 	running, leaders := 0, 0
 	for _, n := range d.nodes {
+		if n.returning {
+			return false
+		}
 		if n.exit == "" {
 			running++
 		}
@@ -187,7 +181,7 @@ func (d *demo) stable() bool {
 func (d *demo) roles() string {
 	s := ""
 	for _, n := range d.nodes {
-		s += n.role + " "
+		s += fmt.Sprintln(n.role, n.cmd.Process.Pid)
 	}
 	return s
 }
@@ -200,32 +194,11 @@ func (d *demo) print() {
 	shown.Print(d.Out, false)
 }
 
-// printHints prints commands that work in their order. The classic session comes first because it
-// needs an empty database, and the last two use nodes that outlive the leader.
-func (d *demo) printHints(leader *child) {
-	var addresses []string
-	var follower *child
+func (d *demo) addresses() (all []string) {
 	for _, n := range d.nodes {
-		addresses = append(addresses, n.redis)
-		if n != leader {
-			follower = n
-		}
+		all = append(all, n.redis)
 	}
-	fmt.Fprintf(d.Out, "\nSee the cluster in a browser: http://%s\nTry, in another terminal:\n", follower.http)
-	for _, h := range []struct{ command, comment string }{
-		{"python3 docs/classic_client.py --port " + port(leader.classic), "a session of the classic protocol"},
-		{"redis-cli -c -p " + port(follower.redis) + " set greeting hello", "write through a follower"},
-		{fmt.Sprint("kill -9 ", leader.cmd.Process.Pid), "the leader: watch another take over"},
-		{"redis-cli -c -p " + port(follower.redis) + " append greeting ,again", "nothing is lost, and writes go on"},
-	} {
-		fmt.Fprintf(d.Out, "  %-44s # %s\n", h.command, h.comment)
-	}
-	fmt.Fprintf(d.Out, "  %s status --addr %s\nLogs are in %s. Ctrl-C stops the nodes.\n", os.Args[0], strings.Join(addresses, ","), d.DataDir)
-}
-
-func port(addr string) string {
-	_, port, _ := net.SplitHostPort(addr)
-	return port
+	return all
 }
 
 // stop signals the leader last, so that it does not hand over to a node that is about to stop.
@@ -233,7 +206,7 @@ func (d *demo) stop() {
 	running := 0
 	for _, leads := range []bool{false, true} {
 		for _, n := range d.nodes {
-			if n.cmd != nil && n.cmd.Process != nil && n.exit == "" && (n.role == "leader") == leads {
+			if n.cmd != nil && n.exit == "" && (n.role == "leader") == leads {
 				n.cmd.Process.Signal(syscall.SIGTERM)
 				running++
 			}

@@ -157,7 +157,7 @@ func (s *runningDemo) stop(rows []tableRow) {
 	}
 }
 
-// TestDemo kills the leader of a demo and watches another take over.
+// TestDemo kills the leader of a demo and watches it return.
 func TestDemo(t *testing.T) {
 	t.Parallel()
 	ownDemoPorts(t)
@@ -165,13 +165,13 @@ func TestDemo(t *testing.T) {
 	rows, leader := s.table()
 	hints := []string{
 		s.line(`browser: (http:\S+)`)[1],
-		s.line(`python3 docs/classic_client.py --port (\d+)`)[1], // before any key is written
-		s.line(`redis-cli -c -p (\d+) set greeting hello`)[1],
+		s.line(`redis-cli -c -p (\d+) lpush orders hello`)[1],
 		s.line(`kill -9 (\d+)`)[1],
-		s.line(`redis-cli -c -p (\d+) append greeting`)[1],
+		s.line(`redis-cli -c -p (\d+) rpop orders`)[1],
 		s.line(` status --addr (\S+)`)[1],
+		s.line(`python3 docs/classic_client.py --port (\d+)`)[1],
 	}
-	if hints[3] != strconv.Itoa(leader.pid) || port(leader.classic) != hints[1] || port(leader.redis) == hints[4] {
+	if hints[2] != strconv.Itoa(leader.pid) || port(leader.redis) == hints[3] || port(leader.classic) == hints[5] {
 		t.Errorf("the leader is %+v, what to try is %q", leader, hints)
 	}
 	set(t, leader.redis) // which waits until the leader is ready
@@ -181,26 +181,58 @@ func TestDemo(t *testing.T) {
 	if err := syscall.Kill(leader.pid, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	killed := time.Now()
 	s.line(leader.name + ` \(process ` + strconv.Itoa(leader.pid) + `\) has ended: signal: killed`)
+	restarted := s.line(`^Restarted ` + leader.name + ` as process (\d+)`)[1]
+	s.line(`^` + leader.name + ` has caught up`)
 	after, next := s.table()
-	t.Logf("shown %v after the kill", time.Since(killed))
-	if next.name == leader.name {
-		t.Errorf("%s still leads", next.name)
-	}
 	for i, r := range after {
-		if gone := r.role == "gone"; gone != (r.name == leader.name) || r.pid != rows[i].pid {
-			t.Errorf("got %+v", r)
+		want := strconv.Itoa(rows[i].pid)
+		if r.name == leader.name {
+			want = restarted
 		}
-	}
-	for _, r := range after {
-		if r.role != "gone" {
-			set(t, r.redis) // a follower forwards
+		if r.role == "gone" || strconv.Itoa(r.pid) != want {
+			t.Errorf("got %+v, want process %s", r, want)
 		}
+		set(t, r.redis) // a follower forwards
 	}
-	if out, errs, _ := cluster.Run(t, "status", "--addr", hints[5]); !strings.Contains(out, next.name) {
+	if out, errs, _ := cluster.Run(t, "status", "--addr", hints[4]); !strings.Contains(out, next.name) {
 		t.Errorf("status prints %s%s", out, errs)
 	}
+	s.stop(after)
+}
+
+// TestDemoJobs starts at a base port that is taken, and retries a sample job that has failed.
+func TestDemoJobs(t *testing.T) {
+	t.Parallel()
+	ownDemoPorts(t)
+	const base = 6400
+	if l, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", base)); err == nil { // else another has it, as good for us
+		defer l.Close()
+	}
+	s := startDemo(t, "--jobs", "--base-port", strconv.Itoa(base))
+	rows, leader := s.table()
+	for _, r := range rows {
+		for _, addr := range []string{r.redis, r.classic, r.http} {
+			if n, _ := strconv.Atoi(port(addr)); n <= base || n > base+50 {
+				t.Errorf("%s has %s", r.name, addr)
+			}
+		}
+	}
+	queue := s.line(` failures (\S+) --addr`)[1]
+	prints := func(pattern string, args ...string) {
+		t.Helper()
+		for end := time.Now().Add(cluster.Patience); ; time.Sleep(200 * time.Millisecond) {
+			out, errs, _ := cluster.Run(t, append(args, "--addr", leader.redis)...)
+			if regexp.MustCompile(pattern).MatchString(out) {
+				return
+			}
+			if time.Now().After(end) {
+				t.Fatalf("%q prints %s%s", args, out, errs)
+			}
+		}
+	}
+	prints(queue+` +\d+ +\d+ +[1-9]\d* +[1-9]\d* +(\S+ +){4}1 `, "queues") // delayed and failed jobs, and a worker
+	prints(`retried [1-9]`, "retry", queue, "--all", "--yes")
 	s.stop(rows)
 }
 
