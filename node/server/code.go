@@ -60,6 +60,7 @@ func (s *Server) bind() []localFunc {
 		ofPart(client.Commands(), conn),
 		ofPart(feed.Queries(s.Service), conn),
 		ofPart(map[string]client.Func{"RAFT|HISTORY": client.Everywhere(s.info.History, info.JoinHistories)}, conn),
+		ofPart(map[string]client.Func{"SLOWLOG|GET": s.latency.SlowLogGet(s.conns.Node)}, conn),
 		ofPart(access.Commands(), func(s *session) *access.Grants { return &s.grants }),
 		ofPart(feed.Commands(), func(s *session) *feed.Client { return &s.feeds }),
 		ofPart(operator.Commands(), (*session).operatorSession),
@@ -96,7 +97,7 @@ func WriteDocs(w io.Writer) error { return command.WriteDocs(w, MasterName) }
 var shared = []string{
 	"client|kill", "client|list", "client|pause", "client|unblock", "client|unpause",
 	"pubsub|channels", "pubsub|numpat", "pubsub|numsub", "pubsub|shardchannels", "pubsub|shardnumsub",
-	"raft|history",
+	"raft|history", "slowlog|get",
 }
 
 // Inquire runs CLIENT LIST or PUBSUB NUMSUB for the node itself. It reports false for any other command.

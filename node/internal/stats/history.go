@@ -70,7 +70,10 @@ func (r *Recorder) History(node string) History {
 	defer r.mu.Unlock()
 	h := r.history
 	h.Node, h.Step = node, int(HistoryStep/time.Second)
-	h.Commands, h.Clients, h.Memory = slices.Clone(h.Commands), slices.Clone(h.Clients), slices.Clone(h.Memory)
-	h.P50, h.P99 = slices.Clone(h.P50), slices.Clone(h.P99)
+	h.Commands, h.Clients, h.Memory = copyOf(h.Commands), copyOf(h.Clients), copyOf(h.Memory)
+	h.P50, h.P99 = copyOf(h.P50), copyOf(h.P99)
 	return h
 }
+
+// copyOf never returns nil, which would be null in JSON.
+func copyOf[T any](list []T) []T { return append([]T{}, list...) }

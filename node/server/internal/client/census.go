@@ -65,6 +65,16 @@ func unpausedIn(answers []resp.Value) (n int) {
 	return n
 }
 
+// pausedIn counts those that say that it is. An older version says neither.
+func pausedIn(answers []resp.Value) (n int) {
+	for _, v := range answers {
+		if len(v.Elems) > 4 && v.Elems[4].Int == 0 {
+			n++
+		}
+	}
+	return n
+}
+
 // distinctAt counts the different integers in the lists at a place in the answers.
 func distinctAt(answers []resp.Value, at int) int {
 	found := map[int64]bool{}
@@ -83,6 +93,7 @@ type Census struct {
 	Connected, Blocked          int64
 	BlockingKeys, BlockingNoKey int // keys that clients wait for, and those whose deletion ends the wait
 	UnpausedNodes               int // without those that are known to be down, but with those that do not answer
+	PausedNodes, SilentNodes    int // silent ones may be running, but do not answer
 
 	NodeConnected, NodeBlocked           int64
 	MaxInput, MaxOutput                  int64 // the largest buffers, in bytes
@@ -106,6 +117,7 @@ func (r *Registry) Census() Census {
 		NodeConnected: own.Elems[0].Int, NodeBlocked: own.Elems[1].Int,
 	}
 	n.UnpausedNodes = unpausedIn(answers) + silent
+	n.PausedNodes, n.SilentNodes = pausedIn(answers), silent
 	n.Paused, n.PausedFor = r.Pause.Left()
 	keys, since := map[Key]bool{}, time.Now().Add(-activeTime).UnixMilli()
 	for _, c := range r.unordered() {

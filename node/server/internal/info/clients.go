@@ -14,6 +14,8 @@ func writeClients(r *report) {
 	r.line("paused_actions", c.Paused) // as in Valkey
 	r.line("paused_timeout_milliseconds", c.PausedFor.Milliseconds())
 	r.line("unpaused_nodes", c.UnpausedNodes)
+	r.line("paused_nodes", c.PausedNodes)
+	r.line("silent_nodes", c.SilentNodes)
 	r.line("tracking_clients", r.Tracked.Active())
 	r.line("pubsub_clients", c.Subscribers)
 	r.line("watching_clients", c.Watchers)

@@ -6,12 +6,10 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
-	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/internal/stats"
 	"github.com/trivetdb/trivet/node/server/internal/client"
 	"github.com/trivetdb/trivet/node/server/internal/command"
-	"github.com/trivetdb/trivet/node/server/internal/reply"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -68,7 +66,7 @@ func (m *Monitor) Ran(r *command.Row, took time.Duration) (slow bool) {
 	return least >= 0 && took.Microseconds() >= least && r.Flags&spec.SkipSlowlog == 0
 }
 
-// Commands returns the functions by the names of their rows in package spec.
+// Commands returns the functions by the names of their rows in package spec, except for [Monitor.SlowLogGet].
 func (m *Monitor) Commands() map[string]func(args [][]byte) resp.Value {
 	return map[string]func([][]byte) resp.Value{
 		"LATENCY|DOCTOR":    m.latencyDoctor,
@@ -77,7 +75,6 @@ func (m *Monitor) Commands() map[string]func(args [][]byte) resp.Value {
 		"LATENCY|HISTORY":   m.latencyHistory,
 		"LATENCY|LATEST":    m.latencyLatest,
 		"LATENCY|RESET":     m.latencyReset,
-		"SLOWLOG|GET":       m.slowlogGet,
 		"SLOWLOG|LEN":       m.slowlogLen,
 		"SLOWLOG|RESET":     m.slowlogReset,
 	}
@@ -94,38 +91,4 @@ func (m *Monitor) AddSlow(from *client.Conn, r *command.Row, took time.Duration,
 	if m.onSlow != nil {
 		m.onSlow(c)
 	}
-}
-
-func (m *Monitor) slowlogGet(args [][]byte) resp.Value {
-	count := int64(10)
-	if len(args) > 3 {
-		return reply.SubcommandSyntax(args)
-	}
-	if len(args) == 3 {
-		n, ok := num.Parse(args[2])
-		switch {
-		case !ok || n < -1:
-			return errSlowCount
-		case n == -1:
-			n = int64(m.slowLog.Len())
-		}
-		count = n
-	}
-	list := resp.List()
-	for _, c := range m.slowLog.Newest(count) {
-		list.Elems = append(list.Elems, resp.List(
-			resp.Int(c.ID), resp.Int(c.At.Unix()), resp.Int(c.Took.Microseconds()), resp.Strs(c.Args...),
-			resp.Str(c.Addr), resp.Str(c.Name),
-		))
-	}
-	return list
-}
-
-var errSlowCount = resp.Err("ERR count should be greater than or equal to -1")
-
-func (m *Monitor) slowlogLen(_ [][]byte) resp.Value { return resp.Int(int64(m.slowLog.Len())) }
-
-func (m *Monitor) slowlogReset(_ [][]byte) resp.Value {
-	m.slowLog.Reset()
-	return resp.OK
 }
