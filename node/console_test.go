@@ -121,6 +121,14 @@ func TestConsole(t *testing.T) {
 	b.ask("/api/command", `{"commands":[["SETRANGE","big","9000000","x"],["GET","big"],["PING"]]}`, 200, `[9000001,{"error":"GET: the replies are longer...`)
 	b.ask("/api/command", `{`, 400, `{"error":"the request is not the expected JSON...`)
 
+	if code, text := b.post("/api/download", `{"command":["GET","big"]}`); code != 200 || len(text) != 9000001 {
+		t.Errorf("a download: %d, with %d bytes", code, len(text))
+	}
+	b.ask("/api/download", `{"db":3,"command":["HGETALL","jobs:a"]}`, 200, "f\n1")
+	b.ask("/api/download", `{"command":["GET","no"]}`, 404, `{"error":"this value no longer exists"}`)
+	b.ask("/api/download", `{"command":["DEL","big"]}`, 400, `{"error":"a download takes one command that only reads...`)
+	joe.ask("/api/download", `{"command":["GET","big"]}`, 403, `{"error":"NOPERM...`)
+
 	// Rules hold, and are told in advance.
 	joe.ask("/api/command", `{"commands":[["GET","jobs:x"],["GET","other"],["FLUSHALL"]]}`, 200,
 		`[null,{"error":"NOPERM No permissions to access a key"},{"error":"NOPERM User joe...`)
@@ -218,11 +226,31 @@ func TestPauseEverywhere(t *testing.T) {
 				return strings.Contains(m.must("INFO", "clients").(string), "paused_actions:write\r\n") && strings.Contains(m.must("CLIENT", "LIST").(string), "cmd=incr")
 			})
 		}
+		if info := c.members[2].must("INFO", "clients").(string); !strings.Contains(info, "paused_nodes:3\r\nsilent_nodes:0\r\n") {
+			t.Errorf("INFO says %s", info)
+		}
 		c.members[1].must("CLIENT", "UNPAUSE")
 		for range c.members {
 			if err := <-done; err != nil {
 				t.Error(err)
 			}
+		}
+	})
+}
+
+// TestSlowLogEverywhere asks one node for a command that was slow at another.
+func TestSlowLogEverywhere(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		c := startCluster(t, 3, nil)
+		c.members[1].must("CONFIG", "SET", "slowlog-log-slower-than", "0")
+		c.members[1].must("GET", "needle")
+		logs := c.members[0].must("SLOWLOG", "GET", "-1", "ALLNODES").([]any)
+		if text := fmt.Sprint(logs); len(logs) != 3 || strings.Count(text, "needle") != 1 || !strings.Contains(text, " default]") {
+			t.Errorf("all nodes have %s", text)
+		}
+		if text := fmt.Sprint(c.members[0].must("SLOWLOG", "GET", "-1")); strings.Contains(text, "needle") {
+			t.Errorf("one node has %s", text)
 		}
 	})
 }

@@ -4,9 +4,9 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { after, before, test } from 'node:test'
-import { act, env, faults, inspect, launch, login, open, picture, run, said, show } from './driver.mjs'
+import { act, control, env, faults, inspect, launch, login, nodes, open, picture, run, said, show } from './driver.mjs'
 
-const views = ['Cluster', 'Queues', 'Keys', 'Clients', 'Slow log', 'Scripts', 'Users']
+const views = ['Cluster', 'Queues', 'Databases', 'Keys', 'Clients', 'Slow log', 'Scripts', 'Users']
 
 let browser, page
 
@@ -76,7 +76,7 @@ test('keys are found, and shown from their beginning', async () => {
 })
 
 test('a client is seen at what it waits for, and closed', async () => {
-  const [host, port] = env.REDIS.split(':'), victim = connect(+port, host)
+  const [host, port] = nodes.n2.redis.split(':'), victim = connect(+port, host)
   victim.write(`AUTH ${env.PASSWORD}\r\nCLIENT SETNAME victim\r\nBLPOP nothing 0\r\n`)
   const closed = new Promise(resolve => victim.on('close', resolve).on('error', () => {}).resume())
   await show(page, 'Clients')
@@ -164,7 +164,8 @@ test('who may only read is told so', async () => {
   await button.press('Enter')
   await reader.getByRole('dialog').getByText("User reader has no permissions to run the 'raft|backup' command").waitFor()
   await reader.keyboard.press('Escape')
-  await show(reader, 'Users')
+  assert.equal(await reader.getByRole('link', { name: 'Users' }).count(), 0)
+  await reader.goto('/#/users')
   await reader.getByRole('alert').getByText("no permissions to run the 'acl|users' command").waitFor()
   await reader.getByRole('button', { name: 'Log out' }).click()
   await reader.getByLabel('Password').waitFor()
@@ -172,7 +173,7 @@ test('who may only read is told so', async () => {
 
 test('a node that dies is seen, and removed', async () => {
   await show(page, 'Cluster')
-  await fetch(`${env.CONTROL}/kill/n3`)
+  await control('kill', 'n3')
   await state(page, 'n3 is unreachable.').waitFor()
   await picture(page, 'down')
   await state(page, 'There is no leader').waitFor({ state: 'detached' })

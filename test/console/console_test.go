@@ -1,8 +1,8 @@
 //go:build browser
 
 // Package console drives the console in a real browser: each view and each action, at two sizes
-// and in both colours. The cluster's views run against three real nodes, of which one is killed,
-// and the pages of jobs against a node of their own.
+// and in both colours. The cluster's views run against three real nodes, which are killed, frozen and
+// removed. The pages of jobs and keys have nodes of their own.
 //
 // It needs Debian's chromium, nodejs and npm, and the index that npm reads; what is missing is
 // a failure. Run
@@ -14,8 +14,8 @@ package console
 
 import (
 	"context"
+	"encoding/json"
 	"flag"
-	"net/http"
 	"net/http/httptest"
 	"os"
 	"os/exec"
@@ -47,55 +47,68 @@ func TestConsole(t *testing.T) {
 
 	t.Run("cluster", func(t *testing.T) {
 		t.Parallel()
-		c := start(t, 3)
-		control := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-			for _, n := range c.Nodes {
-				if "/kill/"+n.Name == r.URL.Path {
-					n.Kill()
-				}
-			}
-		}))
-		defer control.Close()
+		c := cluster.Steady(t, 3, "--on-follower", "forward")
+		prepare(t, c, env)
 		work(t, c)
-		drive(t, c, "console.mjs", slices.Concat(env, []string{"CONTROL=" + control.URL, "REDIS=" + c.Nodes[1].Redis}))
+		awaitPlots()
+		drive(t, c, "console.mjs", env)
 	})
 	t.Run("jobs", func(t *testing.T) {
 		t.Parallel()
-		drive(t, start(t, 1), "jobs.mjs", env)
+		c := cluster.Start(t, 1)
+		prepare(t, c, env)
+		awaitPlots()
+		drive(t, c, "jobs.mjs", env)
 	})
+	for name, nodes := range map[string]int{"keys": 1, "queues": 1, "incidents": 3} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := cluster.Start(t, nodes, "--on-follower", "forward")
+			prepare(t, c, env)
+			drive(t, c, name+".mjs", env)
+		})
+	}
 }
 
-// start starts a cluster with a password.
-func start(t *testing.T, nodes int) *cluster.Cluster {
+func awaitPlots() {
+	if *pictures {
+		time.Sleep(130 * time.Second)
+	}
+}
+
+// prepare gives a cluster a password, and fills it with queues.
+func prepare(t *testing.T, c *cluster.Cluster, env []string) {
 	t.Helper()
-	c := cluster.Steady(t, nodes, "--on-follower", "forward")
 	client := c.Nodes[0].Client()
 	defer client.Close()
 	if err := client.Do(t.Context(), "ACL", "SETUSER", "default", ">"+password).Err(); err != nil {
 		t.Fatal(err)
 	}
-	return c
+	drive(t, c, "seed.mjs", env)
 }
 
-// drive fills a cluster with queues, and runs a script against its first node's console.
+// drive runs a script against a cluster.
 func drive(t *testing.T, c *cluster.Cluster, script string, env []string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
-	run := func(script string) {
-		cmd := exec.CommandContext(ctx, "node", script)
-		cmd.Env = slices.Concat(env, []string{"HTTP=" + c.Nodes[0].HTTP})
-		out, err := cmd.CombinedOutput()
-		t.Logf("%s", out)
-		if err != nil {
-			t.Fatalf("%s: %v", script, err)
-		}
+	control := httptest.NewServer(controls(c))
+	defer control.Close()
+	addresses := map[string]map[string]string{}
+	for _, n := range c.Nodes {
+		addresses[n.Name] = map[string]string{"http": n.HTTP, "redis": n.Redis}
 	}
-	run("seed.mjs")
-	if *pictures {
-		time.Sleep(130 * time.Second) // for the plots
+	nodes, err := json.Marshal(addresses)
+	if err != nil {
+		t.Fatal(err)
 	}
-	run(script)
+	cmd := exec.CommandContext(ctx, "node", script)
+	cmd.Env = slices.Concat(env, []string{"NODES=" + string(nodes), "CONTROL=" + control.URL})
+	out, err := cmd.CombinedOutput()
+	t.Logf("%s", out)
+	if err != nil {
+		t.Fatalf("%s: %v", script, err)
+	}
 }
 
 // find returns the path of a program.

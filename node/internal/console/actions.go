@@ -34,7 +34,7 @@ func readPlanRequest(r *http.Request) (p planRequest, _ error) {
 	body := json.NewDecoder(http.MaxBytesReader(nil, r.Body, maxRequest))
 	body.DisallowUnknownFields()
 	if err := body.Decode(&p); err != nil {
-		return p, badRequest("the request is not the expected JSON: " + err.Error())
+		return p, unreadable(err)
 	}
 	empty := ""
 	if p.Search != nil {

@@ -1,8 +1,10 @@
 package console
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"net/http"
 	"time"
 
@@ -15,11 +17,8 @@ func (c *Console) backup(w http.ResponseWriter, r *http.Request, cl *client) {
 	sum, sent := sha256.New(), int64(0)
 	v, err := cl.run(r.Context(), "RAFT", "BACKUP")
 	if err != nil || v.IsError() {
-		text := v.Str
-		if err != nil {
-			text = err.Error()
-		}
-		http.Error(w, "cannot take a backup: "+text, http.StatusForbidden)
+		err = cmp.Or(err, errors.New(v.Str))
+		fail(w, statusOf(err), "cannot take a backup: "+err.Error())
 		return
 	}
 	name := "trivet-" + time.Now().UTC().Format("20060102T150405Z") + ".backup"

@@ -3,11 +3,13 @@ package console
 import (
 	"cmp"
 	"context"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -67,6 +69,8 @@ type client struct {
 	log  *slog.Logger
 	// keeps says that all replies are kept until the request is answered, and not only the last.
 	keeps bool
+	// dismissed is the reply with which a node that was removed or has diverged ended the connection.
+	dismissed error
 
 	last  auditLine // not logged yet
 	times int       // of such commands
@@ -95,9 +99,17 @@ func (c *Console) handle(h func(w http.ResponseWriter, r *http.Request, cl *clie
 		case !given && !cl.admitted(w, r, "PING"): // which tells whether a password is needed
 			return
 		}
+		if expected := r.Header.Get(userHeader); expected != "" && expected != hex.EncodeToString([]byte(cl.user)) {
+			fail(w, http.StatusUnauthorized, "your session has ended")
+			return
+		}
 		h(w, r, cl)
 	}
 }
+
+// userHeader has the user that the page shows, in hexadecimal. Without it, a page whose login has ended could go on as
+// the default user, or as one who has logged in at another tab.
+const userHeader = "Trivet-User"
 
 // connect opens a connection for a request. If it cannot, it answers the request and returns
 // nil.
@@ -130,7 +142,7 @@ func (cl *client) admitted(w http.ResponseWriter, r *http.Request, args ...strin
 	switch {
 	case err != nil:
 		fail(w, http.StatusServiceUnavailable, err.Error())
-	case v.IsError() && strings.HasPrefix(v.Str, "LOADING "):
+	case v.IsError() && isOutage(v.Str):
 		fail(w, http.StatusServiceUnavailable, v.Str)
 	case v.IsError() && !strings.HasPrefix(v.Str, "NOPERM "): // logged in, and may not even PING
 		fail(w, http.StatusUnauthorized, v.Str)
@@ -138,6 +150,30 @@ func (cl *client) admitted(w http.ResponseWriter, r *http.Request, args ...strin
 		return true
 	}
 	cl.close()
+	return false
+}
+
+const masterDown = "MASTERDOWN "
+
+// isOutage reports whether an error reply says that the node cannot serve clients now.
+func isOutage(reply string) bool {
+	return strings.HasPrefix(reply, "LOADING ") || strings.HasPrefix(reply, masterDown)
+}
+
+// selectDB selects a database. If it cannot, it answers the request and returns false.
+func (cl *client) selectDB(w http.ResponseWriter, r *http.Request, db int) bool {
+	if db == 0 {
+		return true
+	}
+	v, err := cl.run(r.Context(), "SELECT", strconv.Itoa(db))
+	switch {
+	case err != nil:
+		fail(w, http.StatusServiceUnavailable, err.Error())
+	case v.IsError():
+		fail(w, http.StatusBadRequest, v.Str)
+	default:
+		return true
+	}
 	return false
 }
 
@@ -158,6 +194,9 @@ func (cl *client) run(ctx context.Context, args ...string) (resp.Value, error) {
 
 // runAll is run for a pipeline. After an error the connection is of no use.
 func (cl *client) runAll(ctx context.Context, commands [][]string) ([]resp.Value, error) {
+	if cl.dismissed != nil {
+		return nil, cl.dismissed
+	}
 	if !cl.keeps {
 		cl.conn.release()
 	}
@@ -169,9 +208,7 @@ func (cl *client) runAll(ctx context.Context, commands [][]string) ([]resp.Value
 	replies, words := make([]resp.Value, len(commands)), make([][][]byte, len(commands))
 	var request []byte
 	for i, args := range commands {
-		for _, arg := range args {
-			words[i] = append(words[i], []byte(arg))
-		}
+		words[i] = bytesOf(args)
 		if replies[i] = unavailable(words[i]); !replies[i].IsError() {
 			request = resp.Strs(args...).Append(request, resp.RESP2)
 		}
@@ -191,8 +228,19 @@ func (cl *client) runAll(ctx context.Context, commands [][]string) ([]resp.Value
 		if cl.audit(find(words[i]), words[i], replies[i], err); err != nil {
 			return nil, err
 		}
+		if replies[i].IsError() && strings.HasPrefix(replies[i].Str, masterDown) {
+			cl.dismissed = errors.New(replies[i].Str)
+			return nil, cl.dismissed
+		}
 	}
 	return replies, nil
+}
+
+func bytesOf(args []string) (words [][]byte) {
+	for _, arg := range args {
+		words = append(words, []byte(arg))
+	}
+	return words
 }
 
 // unavailable returns the error reply for a command that cannot be sent over HTTP, or nil.

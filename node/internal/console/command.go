@@ -3,6 +3,7 @@ package console
 import (
 	"encoding/base64"
 	"encoding/json"
+	"errors"
 	"math"
 	"net/http"
 	"strconv"
@@ -27,6 +28,14 @@ func (w *word) UnmarshalJSON(text []byte) error {
 	return err
 }
 
+func texts(words []word) []string {
+	all := make([]string, len(words))
+	for i, w := range words {
+		all[i] = string(w)
+	}
+	return all
+}
+
 // command runs commands in order, and answers a list of their replies.
 func (c *Console) command(w http.ResponseWriter, r *http.Request, cl *client) {
 	cl.keeps = true
@@ -37,25 +46,18 @@ func (c *Console) command(w http.ResponseWriter, r *http.Request, cl *client) {
 	if !decode(w, r, &request) {
 		return
 	}
-	if request.DB != 0 {
-		if v, err := cl.run(r.Context(), "SELECT", strconv.Itoa(request.DB)); err != nil || v.IsError() {
-			fail(w, http.StatusBadRequest, v.Str)
-			return
-		}
+	if !cl.selectDB(w, r, request.DB) {
+		return
 	}
 	replies := make([]any, len(request.Commands))
 	var broken error // ends the connection, so the rest is not run
 	for i, words := range request.Commands {
-		args := make([]string, len(words))
-		for j, w := range words {
-			args[j] = string(w)
-		}
 		var v resp.Value
 		if broken == nil {
-			v, broken = cl.run(r.Context(), args...)
+			v, broken = cl.run(r.Context(), texts(words)...)
 		}
 		if replies[i] = plain(v); broken != nil {
-			replies[i] = failure{Error: broken.Error()}
+			replies[i] = failure{Error: broken.Error(), TooLarge: errors.Is(broken, errTooBig)}
 		}
 	}
 	answer(w, http.StatusOK, replies)
@@ -76,7 +78,7 @@ func plain(v resp.Value) any {
 	case resp.Null, resp.NullArray:
 		return nil
 	case resp.Error:
-		return failure{v.Str, strings.Join(spec.ErrorID("removal-unconfirmed").Parts(v), "")}
+		return failure{Error: v.Str, Consequences: strings.Join(spec.ErrorID("removal-unconfirmed").Parts(v), ""), TooLarge: spec.ErrorID("at-limit").Matches(v)}
 	case resp.Integer:
 		if v.Int > maxExact || v.Int < -maxExact {
 			return strconv.FormatInt(v.Int, 10)

@@ -3,6 +3,7 @@ package console
 import (
 	"embed"
 	"encoding/json"
+	"errors"
 	"io/fs"
 	"log/slog"
 	"mime"
@@ -65,6 +66,7 @@ func (c *Console) Register(mux *http.ServeMux) {
 	api.HandleFunc("GET /api/session", c.handle(c.session))
 	api.HandleFunc("POST /api/refusals", c.handle(c.refusals))
 	api.HandleFunc("POST /api/command", c.handle(c.command))
+	api.HandleFunc("POST /api/download", c.handle(c.download))
 	api.HandleFunc("POST /api/backup", c.handle(c.backup))
 	api.HandleFunc("POST /api/queues/plans", c.onQueue(c.plan))
 	api.HandleFunc("POST /api/queues/plans/{plan}", c.handle(c.runPlan))
@@ -145,6 +147,8 @@ type failure struct {
 	Error string `json:"error"`
 	// Consequences are those of a removal that was refused until they are confirmed.
 	Consequences string `json:"consequences,omitempty"`
+	// TooLarge says that a request for fewer elements may work.
+	TooLarge bool `json:"too_large,omitempty"`
 }
 
 func fail(w http.ResponseWriter, code int, text string) { answer(w, code, failure{Error: text}) }
@@ -155,8 +159,16 @@ const maxRequest = 1 << 20
 // decode reads the body of a request into v. If it cannot, it answers and returns false.
 func decode(w http.ResponseWriter, r *http.Request, v any) bool {
 	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxRequest)).Decode(v); err != nil {
-		fail(w, http.StatusBadRequest, "the request is not the expected JSON: "+err.Error())
+		answerResult(w, nil, unreadable(err))
 		return false
 	}
 	return true
+}
+
+// unreadable explains why the body of a request could not be decoded.
+func unreadable(err error) error {
+	if _, tooLarge := errors.AsType[*http.MaxBytesError](err); tooLarge {
+		return badRequest("the request is larger than 1 MiB, which is the most that the console accepts; use the command line or a client")
+	}
+	return badRequest("the request is not the expected JSON: " + err.Error())
 }

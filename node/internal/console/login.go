@@ -77,9 +77,10 @@ func (l *logins) expire() {
 	}
 }
 
-var ping = []byte("*1\r\n$4\r\nPING\r\n")
+// hello needs no permission, and works on a node that was removed. PING does neither.
+var hello = []byte("*1\r\n$5\r\nHELLO\r\n")
 
-// find returns the login of a cookie, nil for none. It sends a PING, so that the server sees
+// find returns the login of a cookie, nil for none. It sends HELLO, so that the server sees
 // that the login is in use, and find that it has ended.
 func (l *logins) find(token string) *login {
 	l.mu.Lock()
@@ -90,7 +91,7 @@ func (l *logins) find(token string) *login {
 		return nil
 	}
 	_ = in.conn.SetWriteDeadline(time.Now().Add(10 * time.Millisecond)) // CLIENT PAUSE keeps a session from reading
-	if _, err := in.conn.Write(ping); errors.Is(err, io.ErrClosedPipe) {
+	if _, err := in.conn.Write(hello); errors.Is(err, io.ErrClosedPipe) {
 		l.end(token)
 		return nil
 	}

@@ -179,7 +179,7 @@ func statusOf(err error) int {
 		return http.StatusConflict
 	case strings.HasPrefix(err.Error(), "NOPERM"):
 		return http.StatusForbidden
-	case strings.HasPrefix(err.Error(), "LOADING"):
+	case isOutage(err.Error()):
 		return http.StatusServiceUnavailable
 	}
 	return http.StatusBadGateway

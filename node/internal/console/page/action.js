@@ -1,6 +1,7 @@
 // Buttons and dialogs for actions. Each action says what it will do, and asks first.
 
 import { h } from './dom.js'
+import { LoginNeeded, NoAnswer } from './api.js'
 import { refresh } from './update.js'
 
 /**
@@ -25,6 +26,9 @@ import { refresh } from './update.js'
 
 let sayTimer = 0
 
+// The next user must not confirm what this one has begun.
+addEventListener('logout', () => document.querySelectorAll('dialog').forEach(dialog => dialog.close()))
+
 /**
  * Tells the user, and screen readers, how something went.
  * @param {string} text
@@ -37,16 +41,16 @@ export function say(text) {
 }
 
 /**
- * Makes an action's button. If the user may not run the action, the button stays and says why.
+ * Makes an action's button. If the action cannot work, the button stays and says why.
  * @param {string} label
- * @param {string | undefined} refused Why the user may not run it.
+ * @param {string | undefined} refused Why it cannot work.
  * @param {Action} action
  * @param {Record<string, unknown>} [props]
  */
 export function button(label, refused, action, props = {}) {
   return h('button', {
     ...props, type: 'button', 'aria-disabled': refused ? 'true' : null, title: refused || props.title,
-    onclick: () => ask(refused ? { title: label, text: `Not allowed: ${refused}.` } : action),
+    onclick: () => ask(refused ? { title: label, text: `Not possible: ${refused}.` } : action),
   }, label)
 }
 
@@ -93,9 +97,9 @@ export function ask({ title, text, warnings = [], fields = [], verb, danger, imm
       if (document.activeElement === document.body) document.getElementById('main')?.focus({ preventScroll: true })
     } catch (error) {
       const { name, message } = /** @type {Error} */ (error)
-      if (!dialog.open && name !== 'AbortError') say(message)
+      if (!dialog.open && name !== 'AbortError' && !(error instanceof LoginNeeded)) say(message)
       if (!stoppable) progress.textContent = ''
-      problem.textContent = message
+      problem.textContent = error instanceof NoAnswer && !immediate ? `${message} The action may not have finished.` : message
       cancel.textContent = 'Close'
       if (confirm) confirm.disabled = false
     }

@@ -1,135 +1,168 @@
+// The frame of the page: the session, the header, and which view is loaded when.
+
 import { h, fill } from './dom.js'
 import * as api from './api.js'
-import { draw } from './chart.js'
+import { say } from './action.js'
+import { Display } from './display.js'
+import { sentence } from './format.js'
+import { loginForm } from './login.js'
+import { cannotShow } from './panel.js'
+import { route } from './route.js'
 import { attach } from './update.js'
 import cluster from './views/cluster.js'
 import queues from './views/queues.js'
+import databases from './views/databases.js'
 import keys from './views/keys.js'
 import clients from './views/clients.js'
 import slowlog from './views/slowlog.js'
 import scripts from './views/scripts.js'
 import users from './views/users.js'
 
-// A view has a title, load, which asks the node, and render, which makes elements of the
-// answer. Every is how often it is loaded again, in milliseconds; 0 for only on request.
-const views = { cluster, queues, keys, clients, slowlog, scripts, users }
-const $ = id => document.getElementById(id)
+/** @import { View } from './display.js' */
 
-let who = null // the session; null while the user has to log in
+/** @type {Record<string, View>} */
+const views = { cluster, queues, databases, keys, clients, slowlog, scripts, users }
+const needs = Object.fromEntries(Object.entries(views).flatMap(([name, view]) => view.needs ? [[name, view.needs]] : []))
+
+/** @type {View} */
+const brokenLink = {
+  title: 'This page', every: 0, render: () => null,
+  load: () => Promise.reject(new Error('The link is broken. It may have been cut short when it was copied.')),
+}
+
+/** @param {string} id */
+const $ = id => /** @type {HTMLElement} */ (document.getElementById(id))
+
+/** @type {api.Session | null} It is null while the user has to log in. */
+let who = null
+/** @type {Record<string, string>} Why the user may not see a view, by its name. */
+let refused = {}
+/** @type {Display | null} */
+let display = null
+let page = '' // of the display; see View.pageOf
 let timer = 0
-let shown = null // renders what was loaded last
 let turn = 0 // counts loads, so that a late answer does not replace a newer one
 
-// route reads the address: #/view/argument/argument.
-function route() {
-  const [name, ...args] = location.hash.replace(/^#\/?/, '').split('/').map(decodeURIComponent)
-  return views[name] ? { name, args } : { name: 'cluster', args: [] }
+/** Without a name in the address, it is the first view that the user may see. */
+function current() {
+  const found = route()
+  const name = found && (found.name || Object.keys(views).find(name => !refused[name]))
+  return name && Object.hasOwn(views, name) ? { name, args: found.args, view: views[name] } : { name: '', args: [], view: brokenLink }
 }
 
 async function refresh() {
   clearTimeout(timer)
-  if (!who || document.hidden) return
-  const { name, args } = route(), view = views[name], mine = ++turn
+  if (!display || document.hidden) return
+  const shown = display, { name, args } = current(), mine = ++turn
+  shown.asking()
   try {
-    const data = await view.load(args)
+    refused = await api.refusals(needs)
     if (mine !== turn) return
-    shown = () => show(view, view.render(data, args))
-    shown()
+    if (refused[name]) throw new Error(sentence(refused[name]))
+    const data = await shown.view.load(args)
+    if (mine !== turn) return
+    shown.succeeded(data)
   } catch (error) {
     if (mine !== turn) return
-    if (error instanceof api.LoginNeeded) return enter(error.message)
-    shown = null
-    show(view, h('div', { class: 'notice bad', role: 'alert' }, h('strong', {}, `${view.title} cannot be shown. `), error.message))
+    if (error instanceof TypeError) reportError(error) // a bug, and no failure of the node
+    shown.failed(/** @type {Error} */ (error))
   }
-  if (view.every) timer = setTimeout(refresh, view.every)
+  header()
+  shown.paint()
+  if (shown.view.every) timer = setTimeout(refresh, shown.view.every)
 }
 
-function show(view, content) {
-  fill($('main'), h('h1', {}, view.title), content)
-  draw($('main'))
+/** Shows the view of the address. */
+function navigate() {
+  const { name, args, view } = current(), before = page
+  page = view.pageOf?.(args) ?? ''
+  turn++
+  if (!display || display.view !== view || !page || page !== before) {
+    display = new Display($('main'), view)
+    display.paint()
+    scrollTo(0, 0)
+  }
+  document.title = name ? `${view.title} · trivet` : 'trivet'
+  header()
+  refresh()
 }
 
 function header() {
   const dark = matchMedia('(prefers-color-scheme: dark)').matches !== (localStorage.theme === 'other')
+  const otherTheme = dark ? 'Light theme' : 'Dark theme'
   document.documentElement.dataset.theme = dark ? 'dark' : 'light'
   fill($('top'),
-    h('a', { class: 'brand', href: '#/cluster' }, h('img', { src: '/console/icon.svg', alt: '', width: 20, height: 20 }), 'trivet'),
+    h('a', { class: 'brand', href: '#/' }, h('img', { src: '/console/icon.svg', alt: '', width: 20, height: 20 }), 'trivet'),
     who && h('span', { class: 'where' }, `node ${who.node}`),
     h('span', { class: 'grow' }),
     who && h('span', { class: 'who' }, who.user),
-    h('button', {
-      class: 'quiet', 'aria-label': dark ? 'Light theme' : 'Dark theme', title: dark ? 'Light theme' : 'Dark theme',
-      onclick: () => {
-        localStorage.theme = localStorage.theme === 'other' ? '' : 'other'
-        header()
-        refresh()
-      },
-    }, dark ? '☀' : '☾'),
+    h('button', { class: 'quiet', 'aria-label': otherTheme, title: otherTheme, onclick: switchTheme }, dark ? '☀' : '☾'),
     who && h('button', { class: 'quiet', onclick: leave }, who.login ? 'Log out' : 'Log in'))
-  const now = route().name
+  const now = current().name
   $('nav').hidden = !who
   fill($('nav'), Object.entries(views).map(([name, view]) =>
-    h('a', { href: `#/${name}`, 'aria-current': name === now && 'page' }, view.title)))
+    !refused[name] && h('a', { href: `#/${name}`, 'data-key': name, 'aria-current': name === now && 'page' }, view.title)))
+}
+
+function switchTheme() {
+  localStorage.theme = localStorage.theme === 'other' ? '' : 'other'
+  header()
+  display?.paint()
 }
 
 async function leave() {
-  if (who.login) await api.logout()
-  enter()
+  try {
+    if (who?.login) await api.logout()
+    askForLogin('')
+  } catch (error) {
+    say(`You are still logged in. ${/** @type {Error} */ (error).message}`)
+  }
 }
 
-// enter asks for a user and a password.
-function enter(why) {
-  who = shown = null
+/** @param {string} why */
+function askForLogin(why) {
+  who = display = null
   turn++
-  api.forget()
+  api.actAs('')
   dispatchEvent(new Event('logout'))
   header()
-  const needed = !why || /^Authentication required/.test(api.sentence(why))
-  fill($('main'), h('form', { class: 'login', onsubmit: submit },
-    h('h1', {}, 'Log in'),
-    h('p', { class: 'dim' }, 'Use a trivet user. You have the same permissions here as in any client.'),
-    h('label', {}, 'User', h('input', { name: 'user', autocomplete: 'username', placeholder: 'default', autocapitalize: 'none' })),
-    h('label', {}, 'Password', h('input', { name: 'password', type: 'password', autocomplete: 'current-password' })),
-    h('p', { class: 'wrong', role: 'alert' }, needed ? '' : api.sentence(why)),
-    h('button', { class: 'main' }, 'Log in')))
-  $('main').querySelector('input').focus()
-}
-
-async function submit(event) {
-  event.preventDefault()
-  const form = event.target
-  try {
-    await api.login(form.user.value, form.password.value)
-    await begin()
-  } catch (error) {
-    form.querySelector('.wrong').textContent = api.sentence(error.message)
-    form.password.select()
-  }
+  $('main').classList.remove('stale')
+  $('main').replaceChildren(loginForm(why, begin))
+  $('main').querySelector('input')?.focus()
 }
 
 async function begin() {
   try {
-    who = await api.session()
+    const session = await api.session()
+    api.actAs(session.user)
+    refused = await api.refusals(needs)
+    who = session
   } catch (error) {
-    if (error instanceof api.LoginNeeded) return enter(error.message)
-    fill($('main'), h('div', { class: 'notice bad', role: 'alert' }, error.message))
+    const { message } = /** @type {Error} */ (error)
+    if (error instanceof api.LoginNeeded) return askForLogin(message.startsWith('Authentication required') ? '' : message)
+    api.actAs('')
+    fill($('main'), cannotShow('The console', message))
     timer = setTimeout(begin, 2000)
     return
   }
-  header()
-  refresh()
+  navigate()
 }
 
 addEventListener('hashchange', () => {
   if (!who) return
-  shown = null
-  header()
-  fill($('main'), h('h1', {}, views[route().name].title), h('p', { class: 'dim' }, 'Loading…'))
-  $('main').focus({ preventScroll: true })
-  scrollTo(0, 0)
-  refresh()
+  const before = display
+  navigate()
+  if (display !== before) $('main').focus({ preventScroll: true })
 })
-document.addEventListener('visibilitychange', refresh)
-attach({ refresh, redraw: () => shown?.() })
+addEventListener('loginneeded', () => askForLogin('Your session has ended.'))
+document.addEventListener('visibilitychange', () => {
+  if (display?.view.every || display?.waiting) refresh()
+})
+$('skip').addEventListener('click', event => {
+  event.preventDefault() // the address belongs to the view
+  $('main').focus()
+})
+setInterval(() => display?.aging && display.paint(), 1000)
+attach({ refresh, redraw: () => display?.paint() })
 header()
 begin()

@@ -19,7 +19,7 @@ export function h(tag, props, ...children) {
 }
 
 // morph makes the live element like a new one. Children with a data-key are recognised by it.
-// What is below data-keep belongs to others.
+// What is below data-keep belongs to others, and what is below data-static stays as it was first made.
 export function morph(live, next) {
   if (live.nodeName !== next.nodeName) return live.replaceWith(next)
   if (live.nodeType === Node.TEXT_NODE) {
@@ -36,7 +36,7 @@ export function morph(live, next) {
   live.handlers = next.handlers
   if (live !== document.activeElement && 'value' in live && next.hasAttribute('value')) live.value = next.getAttribute('value')
   if (live.type === 'checkbox') live.checked = next.checked
-  if (!next.dataset?.keep) morphChildren(live, next)
+  if (!next.dataset?.keep && !next.hasAttribute('data-static')) morphChildren(live, next)
 }
 
 function morphChildren(live, next) {

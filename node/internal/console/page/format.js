@@ -32,9 +32,14 @@ export const micros = us => us < 1000 ? `${Math.round(us)} µs` : us < 1e6 ? `${
 
 export const plural = (n, one, many = one + 's') => `${count(n)} ${n === 1 ? one : many}`
 
-// text shows a string of the server, also one that is not UTF-8.
-export function text(v) {
-  if (v == null) return '(nil)'
-  if (v.base64 == null) return String(v)
-  return [...atob(v.base64)].map(c => c >= ' ' && c <= '~' ? c : '\\x' + c.charCodeAt(0).toString(16).padStart(2, '0')).join('')
+// The words that the server's messages start with. Any other may be a name, which keeps its case.
+const opening = /^(a|all|an|another|cannot|command|count|database|invalid|its?|name|new|no|only|other|removing|the|there|these|this|unknown|your?) /
+
+/**
+ * Makes a sentence of a message of the server, without its code.
+ * @param {string} message
+ */
+export function sentence(message) {
+  const text = message.replace(/^(ERR|NOPERM|WRONGPASS|NOAUTH|DENIED|LOADING|MASTERDOWN) /, '')
+  return text.replace(opening, word => word[0].toUpperCase() + word.slice(1)) + (/[.!?]$/.test(text) ? '' : '.')
 }

@@ -1,7 +1,22 @@
 import { h } from './dom.js'
 
-// table makes a table. Columns are { head, cell, number, buttons }: cell makes the content of a
-// row's cell. On a narrow screen each row becomes a card, where a cell has its head before it.
+/**
+ * @template Row
+ * @typedef {object} Column
+ * @property {string} head
+ * @property {(row: Row) => unknown} cell Makes the content of a row's cell.
+ * @property {boolean} [number]
+ * @property {boolean} [buttons]
+ */
+
+/**
+ * Makes a table. On a narrow screen each row becomes a card, where a cell has its head before it.
+ * @template Row
+ * @param {string} caption
+ * @param {Column<Row>[]} columns
+ * @param {Row[]} rows
+ * @param {{key?: (row: Row) => string, empty?: string, href?: (row: Row) => string}} [options]
+ */
 export function table(caption, columns, rows, { key, empty = 'None.', href } = {}) {
   if (!rows.length) return h('p', { class: 'dim empty' }, empty)
   return h('table', { class: 'list' },
@@ -10,6 +25,6 @@ export function table(caption, columns, rows, { key, empty = 'None.', href } = {
     h('tbody', {}, rows.map(row => h('tr', { 'data-key': key?.(row) }, columns.map((c, i) => {
       const content = c.cell(row)
       return h(i ? 'td' : 'th', { scope: i ? null : 'row', class: c.number && 'number', 'data-head': !c.buttons && c.head },
-        i === 0 && href?.(row) ? h('a', { href: href(row) }, content) : content)
+        i === 0 && href ? h('a', { href: href(row) }, content) : content)
     })))))
 }

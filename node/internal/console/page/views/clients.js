@@ -1,20 +1,22 @@
 import { h } from '../dom.js'
 import { one, refusals } from '../api.js'
+import { printable, toBytes } from '../binary.js'
 import { button } from '../action.js'
 import { table } from '../table.js'
 import { bytes, plural, span } from '../format.js'
-import { refresh } from '../update.js'
+import { param, setParams } from '../route.js'
+import { redraw } from '../update.js'
+import { silentNodes, silentNotice } from './silent.js'
 
 const most = 200 // rows
-let filter = ''
 
 async function load() {
-  const [list, refused] = await Promise.all([one('CLIENT', 'LIST'), refusals({ kill: ['CLIENT', 'KILL', 'ID', '1'] })])
-  const clients = list.trim().split('\n').map(line => Object.fromEntries(line.split(' ').map(f => {
+  const [list, silent, refused] = await Promise.all([one('CLIENT', 'LIST'), silentNodes(), refusals({ kill: ['CLIENT', 'KILL', 'ID', '1'] })])
+  const clients = new TextDecoder().decode(toBytes(list)).trim().split('\n').map(line => Object.fromEntries(line.split(' ').map(f => {
     const at = f.indexOf('=')
     return [f.slice(0, at), f.slice(at + 1)]
   })))
-  return { clients, refused }
+  return { clients, silent, refused }
 }
 
 function unescape(key) {
@@ -29,27 +31,29 @@ function unescape(key) {
 function does(c) {
   const command = c.cmd.replace('|', ' ').toUpperCase()
   if (c.flags.includes('b')) {
-    const keys = (c['waits-for'] ?? '').split(',').map(unescape).join(', ')
-    return [h('span', { class: 'badge' }, 'blocked'), ' ', command, ' ', h('code', {}, keys)]
+    const keys = (c['waits-for'] ?? '').split(',').map(unescape).map(printable).join(', ')
+    return [h('span', { class: 'badge' }, keys ? 'blocked' : 'held up'), ' ', command, ' ', h('code', {}, keys)]
   }
   const listens = +c.sub + +c.psub + +c.ssub
   if (listens) return `subscribed to ${plural(listens, 'channel')}`
   return command === 'NULL' ? 'no command yet' : command
 }
 
-function render({ clients, refused }) {
-  const words = filter.toLowerCase().split(/\s+/)
+function render({ clients, silent, refused }) {
+  const filter = param('filter'), words = filter.toLowerCase().split(/\s+/)
   const shown = clients.filter(c => words.every(w => `${c.addr} ${c.name} ${c.user} ${c.node} ${c.cmd} ${c['lib-name']}`.toLowerCase().includes(w)))
-  const waiting = clients.filter(c => c.flags.includes('b')).length
+  const blocked = clients.filter(c => c.flags.includes('b')), waiting = blocked.filter(c => c['waits-for']).length
   return [
-    h('form', { class: 'filter', role: 'search', onsubmit: event => event.preventDefault() },
+    silentNotice(silent, 'clients'),
+    h('form', { class: 'filter', role: 'search', 'data-key': 'filter', onsubmit: event => event.preventDefault() },
       h('label', {}, 'Filter', h('input', {
-        type: 'search', placeholder: 'address, name, user, node, command', oninput: event => {
-          filter = event.target.value
-          refresh()
+        type: 'search', placeholder: 'address, name, user, node, command', value: filter, oninput: event => {
+          setParams({ filter: event.target.value })
+          redraw()
         },
       })),
-      h('p', { class: 'dim' }, `${plural(clients.length, 'client')} on all nodes, ${waiting} waiting for jobs`)),
+      h('p', { class: 'dim' }, shown.length < clients.length && `${shown.length} of `, plural(clients.length, 'client'), !silent && ' on all nodes',
+        `, ${waiting} waiting for jobs`, blocked.length > waiting && `, ${blocked.length - waiting} held up by a pause or WAIT`)),
     table('Clients', [
       { head: 'Address', cell: c => h('code', { class: 'address' }, c.addr) },
       { head: 'Name', cell: c => c.name || c['lib-name'] || '–' },
@@ -74,4 +78,4 @@ const kill = c => ({
   },
 })
 
-export default { title: 'Clients', every: 3000, load, render }
+export default { title: 'Clients', every: 3000, needs: ['CLIENT', 'LIST'], load, render }

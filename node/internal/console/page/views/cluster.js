@@ -1,10 +1,13 @@
 import { h } from '../dom.js'
-import { one, run, refusals } from '../api.js'
+import { attempt, known, one, refusals } from '../api.js'
 import { button } from '../action.js'
 import { chart } from '../chart.js'
 import { table } from '../table.js'
 import { ago, bytes, count, micros, plural } from '../format.js'
-import { picture } from './picture.js'
+import { gauge } from '../gauge.js'
+import { numberOf, readInfo } from '../info.js'
+import { panel } from '../panel.js'
+import { leaderOf, picture } from './picture.js'
 import { dataSize, storage } from './storage.js'
 import { troubles } from './troubles.js'
 import * as actions from './operate.js'
@@ -15,69 +18,72 @@ const names = {
 }
 
 async function load() {
-  const [status, [history, clients], refused] = await Promise.all([
-    one('RAFT', 'STATUS'), run([['RAFT', 'HISTORY'], ['INFO', 'clients', 'memory']]), refusals(names),
+  const [status, history, info, refused] = await Promise.all([
+    one('RAFT', 'STATUS'), attempt('RAFT', 'HISTORY'), readInfo('clients', 'memory'), refusals(names),
   ])
-  const info = typeof clients === 'string' ? Object.fromEntries(clients.split('\r\n').map(l => l.split(':'))) : {}
-  return {
-    ...JSON.parse(status), refused, clients: info.connected_clients, scripts: Number(info.used_memory_scripts ?? 0),
-    paused: info.paused_actions && info.paused_actions !== 'none',
-    history: typeof history === 'string' ? JSON.parse(history) : [],
-  }
+  const { node, members, problems } = JSON.parse(status)
+  return { node, members: members ?? [], problems: problems ?? [], refused, info, history: known(history), pausedNodes: numberOf(info.paused_nodes) }
 }
 
 function render(data) {
-  const { node, members, refused, paused } = data
-  const keys = Object.values(node.keys ?? {}).reduce((sum, [n]) => sum + n, 0)
+  if (data.node.removed) return troubles(data) // it knows nothing of the cluster any more
   return [
-    troubles(data),
-    h('div', { class: 'overview' }, h('section', { class: 'panel', 'aria-label': 'Nodes' },
-      picture(members, node),
-      h('dl', { class: 'facts' },
-        fact('Keys', count(keys)), fact('Data', bytes(dataSize(node))), data.scripts ? fact('Scripts', bytes(data.scripts)) : null,
-        data.clients && fact('Clients', count(+data.clients)),
-        node.feed?.archive_age_seconds === undefined ? null : fact('Archived', ago(Date.now() / 1000 - node.feed.archive_age_seconds)),
-        fact('Level', `${node.level}`), fact('Term', `${node.term}`))),
-    plots(data.history)),
-    h('section', { 'aria-labelledby': 'members' },
-      h('div', { class: 'title' }, h('h2', { id: 'members' }, 'Members'), h('span', { class: 'grow' }),
-        button('Take a backup', refused.backup, actions.backup(keys, dataSize(node))),
-        paused ? button('Resume writes', refused.resume, actions.resume) : button('Pause writes', refused.pause, actions.pause)),
-      table('Cluster members', columns(members, refused), members, { key: m => m.id })),
-    storage(members),
+    panel('The state', () => troubles(data)),
+    h('div', { class: 'overview' }, panel('The nodes', () => overview(data)), panel('The load', () => plots(JSON.parse(data.history) ?? []))),
+    panel('The members', () => memberList(data)),
+    panel('The storage', () => storage(data.members)),
   ]
+}
+
+const keyCount = node => Object.values(node.keys ?? {}).reduce((sum, [n]) => sum + n, 0)
+
+function overview({ node, members, info }) {
+  const scripts = numberOf(info.used_memory_scripts)
+  return h('section', { class: 'panel', 'aria-label': 'Nodes' },
+    picture(members, node),
+    h('dl', { class: 'facts' },
+      fact('Keys', count(keyCount(node))), fact('Data', bytes(dataSize(node))), scripts ? fact('Scripts', bytes(scripts)) : null,
+      fact('Clients', count(numberOf(info.connected_clients))),
+      node.feed?.archive_age_seconds === undefined ? null : fact('Archived', ago(Date.now() / 1000 - node.feed.archive_age_seconds)),
+      fact('Level', `${node.level}`), fact('Term', `${node.term}`)))
+}
+
+function memberList({ node, members, refused, pausedNodes }) {
+  const blocked = leaderOf(members) ? '' : 'there is no leader'
+  return h('section', { 'aria-labelledby': 'members' },
+    h('div', { class: 'title' }, h('h2', { id: 'members' }, 'Members'), h('span', { class: 'grow' }),
+      button('Take a backup', refused.backup || blocked, actions.backup(keyCount(node), dataSize(node))),
+      !pausedNodes && button('Pause writes', refused.pause, actions.pause),
+      pausedNodes !== 0 && button('Resume writes', refused.resume, actions.resume)),
+    table('Cluster members', columns(members, refused, blocked), members, { key: m => m.id }))
 }
 
 const fact = (name, value) => h('div', {}, h('dt', {}, name), h('dd', {}, value))
 
-function columns(members, refused) {
+function columns(members, refused, blocked) {
   const free = m => m.disk_bytes ? 1 - m.disk_free_bytes / m.disk_bytes : null
   const used = m => m.memory_limit_bytes ? m.memory_bytes / m.memory_limit_bytes : null
   return [
     { head: 'Node', cell: m => m.name },
     { head: 'Role', cell: m => h('span', { class: `badge ${m.alive ? m.role : 'gone'}` }, m.alive ? m.role : 'unreachable') },
-    { head: 'Lag', number: true, cell: m => m.alive ? plural(m.lag, 'entry', 'entries') : '–' },
+    { head: 'Lag', number: true, cell: m => m.alive && !blocked ? plural(m.lag, 'entry', 'entries') : '–' },
     { head: 'Disk used', cell: m => gauge(`Disk of ${m.name}`, free(m), m.disk_bytes && `${bytes(m.disk_free_bytes)} free`) },
     { head: 'Memory', cell: m => gauge(`Memory of ${m.name}`, used(m), m.memory_bytes && bytes(m.memory_bytes)) },
-    { head: 'Snapshot', cell: m => ago(m.snapshot_time, 'none') },
-    { head: 'Backup', cell: m => ago(m.backup_time, 'none') },
-    { head: 'Version', cell: m => m.version },
+    { head: 'Snapshot', cell: m => ago(m.snapshot_time, m.alive ? 'none' : '–') },
+    { head: 'Backup', cell: m => ago(m.backup_time, m.alive ? 'none' : '–') },
+    { head: 'Version', cell: m => m.version || '–' },
     {
       head: 'Actions', buttons: true, cell: m => h('div', { class: 'buttons' },
-        m.alive && m.voter && m.role !== 'leader' && button('Make leader', refused.transfer, actions.transfer(m), { class: 'small' }),
+        m.alive && m.voter && m.role !== 'leader' && button('Make leader', refused.transfer || blocked, actions.transfer(m), { class: 'small' }),
         m.disputed && m.voter && button('Keep this copy', refused.keep, actions.keep(m), { class: 'small' }),
-        members.length > 1 && button('Remove', refused.remove, actions.remove(m), { class: 'small' })),
+        members.length > 1 && button('Remove', refused.remove || blocked, actions.remove(m), { class: 'small' })),
     },
   ]
 }
 
-function gauge(label, share, text) {
-  if (share == null) return '–'
-  return h('span', { class: 'gauge' }, h('meter', { 'aria-label': label, value: share.toFixed(3), high: 0.9, low: 0.8, optimum: 0 }), text)
-}
-
 // plots draws what all nodes did together.
-function plots(history) {
+function plots(histories) {
+  const history = histories.filter(node => node.commands?.length) // a node that has just started has no samples
   if (!history.length) return null
   const step = history[0].step, at = new Map()
   for (const node of history) {
@@ -100,4 +106,4 @@ function plots(history) {
     ], micros))
 }
 
-export default { title: 'Cluster', every: 2000, load, render }
+export default { title: 'Cluster', every: 2000, needs: ['RAFT', 'STATUS'], load, render }

@@ -1,8 +1,8 @@
 // What operators can do with the cluster.
 
-import { one, run, sound, sentence } from '../api.js'
-import { h } from '../dom.js'
-import { bytes, plural } from '../format.js'
+import { one, run, sound } from '../api.js'
+import { bytes, plural, sentence } from '../format.js'
+import { saveDownload } from '../save.js'
 
 export const transfer = m => ({
   title: `Make ${m.name} the leader`, verb: 'Make leader',
@@ -43,15 +43,9 @@ export const keep = m => ({
 })
 
 export const backup = (keys, size) => ({
-  title: 'Take a backup', verb: 'Download',
+  title: 'Take a backup', verb: 'Download', stoppable: true,
   text: `Your browser downloads a copy of all data: ${plural(keys, 'key')}, about ${bytes(size)}. Clients are not interrupted. The file is not encrypted, so keep it safe. Load it with trivet restore.`,
-  run: () => {
-    const form = h('form', { method: 'post', action: '/api/backup' })
-    document.body.append(form)
-    form.submit()
-    form.remove()
-    return 'The download has started.'
-  },
+  run: (_, task) => saveDownload('/api/backup', undefined, `trivet-${new Date().toISOString().replace(/[-:]|\.\d+/g, '')}.backup`, task),
 })
 
 export const pause = {

@@ -8,7 +8,7 @@ import { loadQueue, renderQueue } from './queue/page.js'
  */
 async function load(args) {
   const [library, db, name, state] = args
-  if (library === 'job') return loadJob(args[1], args[2])
+  if (library === 'job') return loadJob(args[1] ?? '', args[2] ?? '')
   if (args.length > 2) return loadQueue({ library, db, name }, state)
   return args[0] ? loadQueue({ id: args[0] }, args[1]) : loadList()
 }
@@ -16,4 +16,10 @@ async function load(args) {
 /** @param {Awaited<ReturnType<typeof load>>} data */
 const render = data => 'queue' in data ? renderQueue(data) : 'of' in data ? renderJob(data) : renderList(data)
 
-export default { title: 'Queues', every: 3000, load, render }
+/**
+ * The states of a queue are tabs of its page.
+ * @param {string[]} args
+ */
+const pageOf = args => args[0] === 'job' ? '' : args.slice(0, args.length > 2 ? 3 : 1).join('/')
+
+export default { title: 'Queues', every: 3000, load, render, pageOf }

@@ -1,9 +1,10 @@
 import { h } from '../dom.js'
 import { ago, bytes, plural, span } from '../format.js'
+import { hasQuorum, leaderOf } from './picture.js'
 
 // troubles says what is wrong, the worst first, and what to do.
 export function troubles(data) {
-  const found = [...cluster(data), ...data.members.flatMap(m => [...node(m)])]
+  const found = data.node.removed ? [removed] : [...cluster(data), ...data.members.flatMap(m => [...node(m)])]
   const voters = data.members.filter(m => m.voter), spare = Math.ceil(voters.length / 2) - 1
   if (!found.some(([kind]) => kind === 'bad')) {
     found.push(['good', data.members.length === 1 ? 'The node is up.' : `All ${data.members.length} nodes are up.`,
@@ -16,6 +17,8 @@ export function troubles(data) {
     h('li', { class: `notice ${kind}`, 'data-key': what }, h('strong', {}, what), ' ', todo)))
 }
 
+const removed = ['bad', 'This node was removed from the cluster.', 'Open another node’s console, or restart this one to rejoin.']
+
 let last = null
 
 // announce has screen readers tell what has changed, and not what stays as it was.
@@ -24,24 +27,28 @@ function announce(now) {
   last = now
 }
 
-/** @param {string} clause */
-const sentence = clause => `${clause[0].toUpperCase()}${clause.slice(1)}.`
+/**
+ * @param {string} clause
+ * @param {{name: string}[]} members A name of theirs keeps its case.
+ */
+const sentence = (clause, members) => members.some(m => clause.startsWith(m.name)) ? `${clause}.` : `${clause[0].toUpperCase()}${clause.slice(1)}.`
 
-function* cluster({ members, node, paused, problems = [] }) {
+function* cluster({ members, node, pausedNodes, problems }) {
   const voters = members.filter(m => m.voter), alive = voters.filter(m => m.alive), need = Math.floor(voters.length / 2) + 1
-  if (alive.length < need) {
-    yield ['bad', 'The cluster has no quorum, so writes are blocked.', `Start ${plural(need - alive.length, 'more node')}. If their data is lost, see docs/backup.md.`]
-  } else if (!members.some(m => m.role === 'leader')) {
+  if (!hasQuorum(members)) {
+    yield ['bad', 'This node cannot reach a quorum, so writes are blocked.',
+      `Start ${plural(need - alive.length, 'more node')}, or check the network if they run. If their data is lost, see docs/backup.md.`]
+  } else if (!leaderOf(members)) {
     yield ['bad', 'There is no leader, so writes are blocked.', 'An election takes a second or two. If this lasts, check the network between the nodes.']
   }
   const missing = voters.filter(m => !m.alive)
-  if (missing.length && alive.length === need) yield ['late', 'The cluster is available, but cannot lose another node.', `Bring ${missing.map(m => m.name).join(' and ')} back soon.`]
+  if (leaderOf(members) && missing.length && alive.length === need) yield ['late', 'The cluster is available, but cannot lose another node.', `Bring ${missing.map(m => m.name).join(' and ')} back soon.`]
   const disputed = members.filter(m => m.disputed)
   if (disputed.length) {
     yield ['bad', `The data on ${disputed.map(m => m.name).join(', ')} differs, and no copy has a majority.`,
       'Clients may get different answers. Start any voter that is down, or choose the copy to keep below.']
   }
-  for (const p of problems) yield [p.failure ? 'bad' : 'hint', sentence(p.what), sentence(p.advice)]
+  for (const p of problems) yield [p.failure ? 'bad' : 'hint', sentence(p.what, members), sentence(p.advice, members)]
   if (node.pinned_bytes > node.pinned_limit_bytes * 0.8 && node.pinned_bytes <= node.pinned_limit_bytes) {
     yield ['late', 'Keys are close to filling the memory.', 'At the limit, writes that add data fail. Drain queues, delete finished jobs, or give every node more memory.']
   }
@@ -49,7 +56,10 @@ function* cluster({ members, node, paused, problems = [] }) {
   for (const r of node.feed?.replicas ?? []) {
     yield ['hint', `${r.standby ? 'A standby' : 'A Redis'} at ${r.addr} follows this node.`, r.online ? `It is ${bytes(r.lag_bytes)} behind.` : 'It is getting a full sync.']
   }
-  if (paused) yield ['late', 'Writes are paused.', 'Clients wait until you resume writes below, or until the pause expires.']
+  if (pausedNodes) {
+    const some = pausedNodes < members.filter(m => m.alive).length ? ` That holds on ${pausedNodes} of ${members.length} nodes, since one that restarts forgets a pause.` : ''
+    yield ['late', 'Writes are paused.', `Clients wait until you resume writes below, or until the pause expires.${some}`]
+  }
   if (new Set(members.filter(m => m.alive).map(m => m.version)).size > 1) {
     yield ['late', 'The nodes run different versions.', 'Finish the upgrade. New features stay off until then.']
   }
@@ -57,7 +67,6 @@ function* cluster({ members, node, paused, problems = [] }) {
   if (last && node.feed?.archive_age_seconds === undefined && Date.now() / 1000 - last > 7 * 86400) {
     yield ['hint', `The last backup was taken ${ago(last)}.`, 'Take another below.']
   }
-  if (node.removed) yield ['bad', 'This node was removed from the cluster.', 'Restart it to rejoin.']
 }
 
 /**

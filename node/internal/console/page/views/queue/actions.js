@@ -38,11 +38,12 @@ const targetField = { label: 'Destination queue', name: 'to', spellcheck: 'false
  * @param {Queue} queue
  * @param {Request & Selection} request
  * @param {() => void} changed Called when jobs may have changed.
- * @param {{limited?: boolean, shared?: boolean, edit?: unknown}} [options] `limited` asks how many of the jobs to take.
+ * @param {{limited?: boolean, shared?: boolean, edit?: unknown, error?: string}} [options] `limited` asks how many of the jobs to take.
  *   `shared` is for jobs of other queues, which Sidekiq keeps together with this one's. `edit` is data to change first.
+ *   `error` is the text of the request's group.
  * @returns {Action}
  */
-export function jobAction(queue, request, changed, { limited = false, shared = false, edit } = {}) {
+export function jobAction(queue, request, changed, { limited = false, shared = false, edit, error } = {}) {
   /** @type {Record<string, string>} */
   const where = shared ? { name: `${queue.namespace ?? ''}*`, library: queue.library, db: `${queue.db}` } : { id: queue.id }
   const title = `${edit === undefined ? label(request.action, 'jobs') : 'Edit a job'} in ${queue.name}`
@@ -58,10 +59,19 @@ export function jobAction(queue, request, changed, { limited = false, shared = f
       report('Counting jobs…')
       const plan = await makePlan(where, { ...request, ...defaults(request), to, data, limit: limit ? Number(limit) : undefined }, signal)
       if ('all' in request && request.search) plan.warning = `These have "${request.search}" in their ID, name, error, data or result. ${plan.warning ?? ''}`
-      return plan.count ? confirmJobs(request.action, plan, changed) : { title, text: `There are no such jobs. ${plan.warning ?? ''}`.trim() }
+      if ('all' in request && request.group) plan.warning = `These have ${error ? `the error "${error}"` : 'the selected error'}. ${plan.warning ?? ''}`
+      if (!plan.count) return { title, text: `There are no such jobs. ${plan.warning ?? ''}`.trim() }
+      const reasons = Object.keys(plan.refused ?? {})
+      return feasible(plan) ? confirmJobs(request.action, plan, changed) : { title, text: `This is not possible for any of these jobs: ${reasons.join('; ')}.` }
     },
   }
 }
+
+/**
+ * Returns how many of a plan's jobs are not known to be skipped.
+ * @param {Plan} plan
+ */
+const feasible = plan => Object.values(plan.refused ?? {}).reduce((left, n) => left - n, plan.count)
 
 /**
  * Returns the fields that a bulk action adds or leaves out. The node refuses an empty filter. The
@@ -83,7 +93,7 @@ function defaults(request) {
 function confirmJobs(action, plan, changed) {
   const missing = plan.missing?.length
   return {
-    title: plan.question, text: wording[action].text, verb: label(action, plural(plan.count, 'job')),
+    title: plan.question, text: wording[action].text, verb: label(action, plural(feasible(plan), 'job')),
     warnings: [plan.warning ?? '', missing ? `${count(missing)} of the selected jobs left this state, and will be skipped.` : ''].filter(Boolean),
     danger: action === 'delete', stoppable: true,
     run: async (_, { signal, report }) => {

@@ -1,6 +1,7 @@
 // The JSON API for queues and jobs. docs/console.md describes it, and node/queues has the Go types.
 
 import { request } from '../../api.js'
+import { param } from '../../route.js'
 
 /** @typedef {'waiting' | 'running' | 'delayed' | 'deferred' | 'failed' | 'completed'} State */
 
@@ -49,6 +50,8 @@ import { request } from '../../api.js'
  * @property {string} raw
  * @property {string} [queue]
  * @property {boolean} [abandoned]
+ * @property {Record<string, string>} [refused] Why an action cannot work for it.
+ * @property {boolean} [editable] Only known for a job that was read by itself.
  * @property {string} [error]
  * @property {string} [stack]
  * @property {number} [failed_at]
@@ -71,19 +74,12 @@ import { request } from '../../api.js'
 /** @typedef {{id: string, error: string, count: number}} ErrorGroup */
 /** @typedef {{name: string, host?: string, busy: number | null, seen: number}} Worker */
 /** @typedef {{times: number[]} & Record<State | 'in' | 'out', (number | null)[] | null>} History */
-/** @typedef {{plan: string, count: number, question: string, warning?: string, missing?: string[]}} Plan */
+/** @typedef {{plan: string, count: number, question: string, warning?: string, missing?: string[], refused?: Record<string, number>}} Plan */
 /** @typedef {{parents_deleted?: number, parents_started?: number, children_deleted?: number}} Relatives */
 /** @typedef {{done: number, gone: number, refused?: Record<string, number>, finished: boolean} & Relatives} Progress */
 
-/**
- * Returns the database in which the user has said that a queue's results are, as a parameter.
- * @param {unknown} id
- * @returns {Record<string, string>}
- */
-export function resultsOf(id) {
-  const db = localStorage.getItem(`results ${id}`)
-  return db ? { results_db: db } : {}
-}
+/** Returns the database of the results as a parameter, if the address names one. */
+const results = () => param('results_db') ? { results_db: param('results_db') } : undefined
 
 /**
  * @param {string} path
@@ -91,11 +87,11 @@ export function resultsOf(id) {
  * @param {AbortSignal} [signal]
  */
 function get(path, params, signal) {
-  const given = Object.entries({ ...params, ...resultsOf(params.id) }).filter(([, value]) => value).map(([name, value]) => [name, `${value}`])
-  return request('GET', `${path}?${new URLSearchParams(given)}`, undefined, signal)
+  const given = Object.entries({ ...params, ...results() }).filter(([, value]) => value).map(([name, value]) => [name, `${value}`])
+  return request('GET', `${path}?${new URLSearchParams(given)}`, undefined, { signal })
 }
 
-/** @type {(query: {count: number, cursor?: string, search: string}) => Promise<{queues: Queue[], next?: string, cut?: string}>} */
+/** @type {(query: {count: number, cursor?: string, search: string, db: string}) => Promise<{queues: Queue[], next?: string, cut?: string}>} */
 export const listQueues = query => get('/queues', query)
 
 /** @type {(which: Record<string, string>) => Promise<Queue>} */
@@ -116,8 +112,11 @@ export const getJob = (id, state, job) => get('/queues/job', { id, state, job })
 /** @type {(id: string, cursor: string, signal: AbortSignal) => Promise<Scan & {groups: ErrorGroup[]}>} */
 export const getErrors = (id, cursor, signal) => get('/queues/errors', { id, cursor }, signal)
 
+const countingTimeout = 600000 // millions of jobs take minutes
+
 /** @type {(queue: Record<string, string>, what: object, signal: AbortSignal) => Promise<Plan>} */
-export const makePlan = (queue, what, signal) => request('POST', `/api/queues/plans?${new URLSearchParams({ ...queue, ...resultsOf(queue.id) })}`, what, signal)
+export const makePlan = (queue, what, signal) =>
+  request('POST', `/api/queues/plans?${new URLSearchParams({ ...queue, ...results() })}`, what, { signal, timeout: countingTimeout })
 
 /** @type {(plan: Plan) => Promise<Progress>} */
 export const runPlan = plan => request('POST', `/api/queues/plans/${plan.plan}`)

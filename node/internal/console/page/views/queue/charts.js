@@ -16,9 +16,10 @@ const compact = new Intl.NumberFormat('en', { notation: 'compact', maximumSignif
 
 /**
  * @param {Queue} queue
- * @param {History} history
+ * @param {History | null} history
  */
 export function charts(queue, history) {
+  if (!history) return h('p', { class: 'dim empty charts', 'data-key': 'no-charts' }, 'The history could not be read.')
   const last = history.times.at(-1)
   if (!last) return h('p', { class: 'dim empty charts', 'data-key': 'no-charts' }, 'No history yet. This node takes a sample every 15 seconds.')
   // The lines end at the current numbers. The browser's clock may differ from the node's.

@@ -22,6 +22,9 @@ export class ErrorGroups {
   /** @param {string} queue */
   constructor(queue) { this.queue = queue }
 
+  /** @param {string} id A group's. */
+  textOf(id) { return this.#groups.get(id)?.error }
+
   stop() {
     this.#loader.abort()
     this.#loading = false

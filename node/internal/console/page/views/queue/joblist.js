@@ -1,7 +1,7 @@
 import { h } from '../../dom.js'
 import { button } from '../../action.js'
 import { redraw } from '../../update.js'
-import { count, plural } from '../../format.js'
+import { count, plural, span } from '../../format.js'
 import { jobAction, label } from './actions.js'
 import { getJob } from './api.js'
 import { ErrorGroups } from './errors.js'
@@ -19,7 +19,7 @@ export class JobList {
   #selected = new Map()
   /** @type {Map<string, {job?: Job, problem?: string}>} The open jobs by row key, with their logs once they are loaded. */
   #open = new Map()
-  #typed = '' // in the search field
+  #typed // in the search field
   #typing = 0 // timer
   #stale = true
   #generation = 0 // a new one replaces the rows' details elements, and so closes them
@@ -30,6 +30,7 @@ export class JobList {
    */
   constructor(id, state) {
     this.pager = new Pager(id, state)
+    this.#typed = this.pager.filter.search
     this.errors = state === 'failed' ? new ErrorGroups(id) : null
   }
 
@@ -49,7 +50,7 @@ export class JobList {
     if (stale) this.errors?.load()
     const inUse = pager.loading || pager.total < 0 || pager.filtered || pager.number > 1 || this.#selected.size || this.#open.size ||
       document.querySelector('dialog, .jobs:hover, .jobs:focus-within')
-    if (!stale && inUse) return
+    if (!stale && inUse && (pager.loading || !pager.error)) return
     this.errors?.update(queue.failed)
     const loaded = pager.load()
     if (!pager.filtered && queue[pager.state] != null) await loaded // a search can take long, and draws itself
@@ -117,11 +118,12 @@ export class JobList {
     const { state, filter, filtered, total } = this.pager, refs = [...this.#selected.values()]
     if (!total || total < 0 && !this.pager.jobs.length) return null
     const selection = refs.length ? { refs } : { all: /** @type {const} */ (true), ...filter }
+    const error = this.errors?.textOf(filter.group)
     const what = refs.length ? `${count(refs.length)} selected` : filtered ? 'all matches' : 'all'
     return h('div', { class: 'buttons' },
       what === 'all' && actions.includes('release') &&
         button('Release abandoned', queue.denied, jobAction(queue, { action: 'release', state, all: true, abandoned: true }, this.#changed)),
-      actions.map(action => button(label(action, what), queue.denied, jobAction(queue, { action, state, ...selection }, this.#changed))),
+      actions.map(action => button(label(action, what), queue.denied, jobAction(queue, { action, state, ...selection }, this.#changed, { error }))),
       what === 'all' && state === 'waiting' && actions.includes('delete') &&
         button('Delete first…', queue.denied, jobAction(queue, { action: 'delete', state, all: true }, this.#changed, { limited: true })))
   }
@@ -145,6 +147,11 @@ export class JobList {
 
   #selectAll() { return h('label', { class: 'check' }, this.#checkbox(this.pager.jobs), 'Select page') }
 
+  #readAgain() {
+    this.pager.load()
+    this.errors?.load()
+  }
+
   /** Says what the list shows, and how far a search is. */
   #position() {
     const { jobs, state, total, scanned, next, loading, filtered, filter, number, error } = this.pager
@@ -159,9 +166,11 @@ export class JobList {
     else if (filtered && loading) text = `Searching… ${count(scanned)} of ${plural(total, 'job')}`
     else if (filtered && (next || number > 1)) text = `${plural(jobs.length, 'match', 'matches')} on this page`
     else if (filtered) text = `${plural(jobs.length, 'match', 'matches')} in ${plural(total, 'job')}`
+    const age = (Date.now() - this.pager.loadedAt) / 1000, old = !loading && !error && age > 15
     return h('div', { class: 'buttons', 'data-key': 'status' },
       h('span', { class: 'dim', 'aria-live': filtered && !loading ? 'polite' : 'off' }, error ? '' : text),
-      total < 0 && !loading && small('Read again', () => this.pager.load()),
+      old && h('span', { class: 'dim', 'data-key': 'age' }, `Read ${span(age)} ago.`),
+      (old || total < 0 && !loading) && small('Read again', () => this.#readAgain()),
       this.pager.searches && loading && small('Stop searching', () => this.pager.stop()),
       filter.group && small('Show all errors', () => this.#filter({ group: '' })),
       this.#selected.size > 0 && small('Clear selection', () => this.#selected.clear()))
@@ -179,9 +188,9 @@ export class JobList {
       actions.length > 0 && this.#checkbox([job], `Select ${title}`),
       h('details', { 'data-key': `${this.#generation}`, ontoggle: (/** @type {Event & {target: HTMLDetailsElement}} */ event) => this.#toggle(job, event.target.open) },
         jobSummary(job, state), open && [jobDetails(open.job ?? job, open.problem), h('p', {}, h('a', { href: jobLink(queue, job.id || job.ref) }, 'Link to this job'), ' ',
-          queue.editable && state === 'failed' && job.data != null && button('Edit and retry', queue.denied,
+          open.job?.editable && button('Edit and retry', queue.denied,
             jobAction(queue, { action: 'retry', state, refs: [job.ref] }, this.#changed, { shared, edit: job.data }), { class: 'small' }))]),
-      h('div', { class: 'buttons' }, actions.map(action => button(label(action), queue.denied,
+      h('div', { class: 'buttons' }, actions.map(action => button(label(action), queue.denied || job.refused?.[action],
         jobAction(queue, { action, state, refs: [job.ref] }, this.#changed, { shared }),
         { class: 'small', 'aria-label': `${label(action)}: ${title}` }))),
     ]

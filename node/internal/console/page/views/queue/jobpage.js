@@ -5,6 +5,7 @@ import { button } from '../../action.js'
 import { jobAction, label } from './actions.js'
 import { getJob, getQueue } from './api.js'
 import { jobDetails, jobSummary } from './job.js'
+import { recallResults, resultsChooser } from './results.js'
 import { jobLink, link, stateNames } from './status.js'
 
 /** @import { Job, Queue } from './api.js' */
@@ -12,6 +13,9 @@ import { jobLink, link, stateNames } from './status.js'
 
 /** @type {Followed | undefined} */
 let last
+const forget = () => { last = undefined }
+addEventListener('hashchange', forget)
+addEventListener('logout', forget)
 
 /**
  * To find a job may take a walk over its whole queue, so a slow answer is used for longer.
@@ -21,6 +25,7 @@ let last
  */
 export async function loadJob(id, name) {
   const of = await getQueue({ id }), began = Date.now()
+  recallResults(of)
   if (last?.of.id === of.id && last.name === name && began < last.until) return last
   const found = await getJob(id, '', name).then(job => ({ job }), error => ({ problem: error.message }))
   return last = { of, name, ...found, until: began + 20 * (Date.now() - began) }
@@ -30,6 +35,7 @@ export async function loadJob(id, name) {
 export const renderJob = ({ of, job, problem }) => [
   h('h2', { class: 'wrap' }, job ? `${stateNames[job.state]} job of ` : 'Job of ', h('a', { href: link(of) }, of.name)),
   problem && h('p', { class: 'notice', role: 'status' }, problem),
+  resultsChooser(of, forget),
   job && jobButtons(of, job),
   job && h('ol', { class: 'jobs', 'data-key': 'job' }, h('li', {}, h('details', { open: true }, jobSummary(job, job.state), jobDetails(job)))),
   jobFinder(of),
@@ -39,12 +45,12 @@ export const renderJob = ({ of, job, problem }) => [
  * @param {Queue} queue
  * @param {Job} job
  */
-function jobButtons(queue, { state, ref, data, queue: home }) {
+function jobButtons(queue, { state, ref, data, editable, refused, queue: home }) {
   const shared = Boolean(home) && state !== 'waiting' && queue.library === 'sidekiq'
   const act = (/** @type {string} */ text, /** @type {string} */ action, /** @type {unknown} */ edit) =>
-    button(text, queue.denied, jobAction(queue, { action, state, refs: [ref] }, () => { last = undefined }, { shared, edit }))
+    button(text, queue.denied || refused?.[action], jobAction(queue, { action, state, refs: [ref] }, forget, { shared, edit }))
   return h('p', { class: 'buttons', 'data-key': 'actions' }, (queue.actions[state] ?? []).map(action => act(label(action), action, undefined)),
-    queue.editable && state === 'failed' && data != null && act('Edit and retry', 'retry', data))
+    editable && act('Edit and retry', 'retry', data))
 }
 
 /** @param {Queue} queue */

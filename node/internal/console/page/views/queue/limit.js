@@ -18,6 +18,28 @@ function inherited({ limit, limit_name }) {
   return limit && limit.pattern !== limit_name ? ` Without one, the pattern “${limit.pattern}” applies.` : ''
 }
 
+const units = ['', 'k', 'm', 'g', 't']
+
+/**
+ * Returns the bytes of a size such as "1.5 GB". As in Redis, a unit without its b is decimal.
+ * @param {string} text
+ */
+function parseSize(text) {
+  const found = (text.trim() || '0').toLowerCase().match(/^(\d+(?:\.\d+)?)\s*([kmgt]?)(i?b)?$/)
+  if (!found) throw new Error(`“${text}” is not a size. Use one such as 500 MB or 1.5 GB.`)
+  const [, amount, unit, binary] = found
+  return Math.ceil(Number(amount) * (binary ? 1024 : 1000) ** units.indexOf(unit))
+}
+
+/**
+ * Writes a size exactly, in the largest unit that allows it.
+ * @param {number} size
+ */
+function exactSize(size) {
+  const power = units.findLastIndex((_, i) => size >= 1024 ** i && 2 * size % 1024 ** i === 0)
+  return size ? `${size / 1024 ** power} ${units[power].toUpperCase()}B` : ''
+}
+
 /**
  * @param {Queue} queue
  * @returns {import('../../action.js').Action}
@@ -29,10 +51,10 @@ export const limitAction = queue => ({
     `0 means any amount. Leave both fields empty to remove the queue’s own limit.${inherited(queue)}`,
   fields: [
     { label: 'Waiting jobs', name: 'jobs', required: false, inputmode: 'numeric', pattern: '[0-9]*', value: queue.limit?.max_jobs || '' },
-    { label: 'Their size, such as 500mb', name: 'size', required: false, value: queue.limit?.max_bytes || '' },
+    { label: 'Their size, such as 500 MB', name: 'size', required: false, value: exactSize(queue.limit?.max_bytes ?? 0) },
   ],
   async run({ jobs, size }) {
-    await one('CONFIG', 'SET', 'queue-limits', `+ ${queue.limit_name}=${jobs || size ? `${jobs || 0}/${size.replace(/\s/g, '') || 0}` : ''}`)
+    await one('CONFIG', 'SET', 'queue-limits', `+ ${queue.limit_name}=${jobs || size ? `${jobs || 0}/${parseSize(size)}` : ''}`)
     return `Limit: ${limitText(await getQueue({ id: queue.id }))}.`
   },
 })

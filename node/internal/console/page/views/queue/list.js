@@ -2,30 +2,74 @@
 
 import { h } from '../../dom.js'
 import { redraw, refresh } from '../../update.js'
-import { sentence } from '../../api.js'
-import { bytes, count, plural } from '../../format.js'
+import { bytes, count, plural, sentence } from '../../format.js'
+import { param, setParams, withParams } from '../../route.js'
 import { table } from '../../table.js'
 import { listQueues } from './api.js'
-import { badges, drain, firstState, flags, link, oldest, rate } from './status.js'
+import { badges, drain, firstState, flagWords, flags, link, oldest, rate } from './status.js'
 
 /** @import { Queue } from './api.js' */
 
 const pageSize = 200
-let filter = ''
+const maxSearched = 10 * pageSize // for one page, by flags, which only this page can match
 let paged = false // the queues fill several pages, so the node has to search them
 /** @type {string[]} The cursors of the pages that led here. */
 let trail = []
+let typing = 0 // timer
+addEventListener('hashchange', () => {
+  trail = []
+  clearTimeout(typing)
+})
+
+const filterWords = () => param('filter').toLowerCase().split(/\s+/).filter(Boolean)
 
 export async function loadList() {
-  const search = paged && !/paused|no workers/i.test(filter) ? filter.trim() : '', cursor = trail.at(-1)
-  const listing = await listQueues({ count: pageSize, cursor, search })
-  if (!search && !cursor) paged = Boolean(listing.next)
+  const db = param('db'), cursor = param('cursor'), words = filterWords()
+  if (!cursor && (!paged || !words.length)) {
+    const first = await listQueues({ count: pageSize, db, search: '' })
+    paged = Boolean(first.next)
+    if (!paged || !filterWords().length) return first
+  }
+  paged = true
+  return search(db, cursor)
+}
+
+/**
+ * Reads pages until they have a page of matches.
+ * @param {string} db
+ * @param {string} cursor
+ */
+async function search(db, cursor) {
+  const query = { count: pageSize, db, search: filterWords().filter(word => !flagWords.has(word)).join(' ') }
+  const listing = await listQueues({ ...query, cursor })
+  while (listing.next && listing.queues.length < maxSearched && listing.queues.filter(matches).length < pageSize) {
+    const more = await listQueues({ ...query, cursor: listing.next })
+    listing.queues.push(...more.queues)
+    listing.next = more.next
+  }
   return listing
 }
 
-/** @param {string[]} cursors */
-function turnTo(cursors) {
-  trail = cursors
+/** @param {string} filter */
+function setFilter(filter) {
+  trail = []
+  setParams({ filter, cursor: '' })
+  redraw()
+  clearTimeout(typing)
+  if (paged) typing = setTimeout(refresh, 200)
+}
+
+/** @param {string} next */
+function forward(next) {
+  if (next === param('cursor')) return // that page is being loaded
+  trail.push(param('cursor'))
+  setParams({ cursor: next })
+  refresh()
+}
+
+/** After a reload the trail is lost, and this leads to the first page. */
+function back() {
+  setParams({ cursor: trail.pop() })
   refresh()
 }
 
@@ -41,7 +85,7 @@ function urgency(q) {
 /** @param {Queue} q */
 function matches(q) {
   const text = [q.name, q.library, ...flags(q)].join(' ').toLowerCase()
-  return filter.toLowerCase().split(/\s+/).every(word => text.includes(word))
+  return filterWords().every(word => text.includes(word))
 }
 
 /** @type {{head: string, number?: boolean, cell: (q: Queue) => unknown}[]} */
@@ -67,29 +111,27 @@ const columns = [
 /** @param {{queues: Queue[], next?: string, cut?: string}} listing */
 export function renderList({ queues, next, cut }) {
   const shown = queues.filter(matches).sort((a, b) => urgency(b) - urgency(a))
-  const failed = shown.filter(q => q.failed).length
+  const failed = shown.filter(q => q.failed).length, db = param('db'), cursor = param('cursor')
+  const none = next ? 'No queues on this page match. Next searches on.' : 'No queues match.'
   const options = {
     key: (/** @type {Queue} */ q) => q.id,
-    empty: queues.length || paged ? 'No queues match.' : 'No queues yet. A queue appears here once a library adds a job to it.',
+    empty: queues.length || paged ? none : 'No queues yet. A queue appears here once a library adds a job to it.',
   }
   return [
-    h('form', { class: 'filter', role: 'search', onsubmit: (/** @type {Event} */ event) => event.preventDefault() },
+    h('form', { class: 'filter', role: 'search', 'data-key': 'filter', onsubmit: (/** @type {Event} */ event) => event.preventDefault() },
       h('label', {}, 'Filter', h('input', {
-        type: 'search', placeholder: 'name, library, paused, no workers', value: filter, spellcheck: 'false', autocapitalize: 'none',
-        oninput: (/** @type {Event & {target: HTMLInputElement}} */ event) => {
-          filter = event.target.value
-          redraw()
-          if (paged) turnTo([])
-        },
+        type: 'search', placeholder: 'name, library, paused, no workers, at limit', value: param('filter'), spellcheck: 'false', autocapitalize: 'none',
+        oninput: (/** @type {Event & {target: HTMLInputElement}} */ event) => setFilter(event.target.value),
       })),
       h('p', { class: 'dim' }, shown.length < queues.length && `${count(shown.length)} of `, plural(queues.length, 'queue'),
-        (next || trail.length > 0) && ' on this page',
-        failed > 0 && `, ${count(failed)} with failed jobs`)),
+        db && ` in database ${db}`, (next || cursor) && ' on this page',
+        failed > 0 && `, ${count(failed)} with failed jobs`),
+      db && h('p', {}, h('a', { href: withParams({ db: '', cursor: '' }) }, 'All databases'))),
     cut && h('p', { class: 'notice', 'data-key': 'cut' }, sentence(cut)),
     h('div', { class: 'queues', 'data-key': 'queues' }, table('Queues, problems first', columns, shown, options)),
-    (next || trail.length > 0) && h('nav', { class: 'pages', 'aria-label': 'Pages', 'data-key': 'pages' },
-      h('button', { disabled: !trail.length, onclick: () => turnTo(trail.slice(0, -1)) }, 'Previous'),
-      h('span', { class: 'dim' }, `Page ${trail.length + 1}, by library and name`),
-      h('button', { disabled: !next, onclick: () => next && next !== trail.at(-1) && turnTo([...trail, next]) }, 'Next')),
+    (next || cursor) && h('nav', { class: 'pages', 'aria-label': 'Pages', 'data-key': 'pages' },
+      h('button', { disabled: !cursor, onclick: back }, 'Previous'),
+      h('span', { class: 'dim' }, 'Pages are by library and name'),
+      h('button', { disabled: !next, onclick: () => next && forward(next) }, 'Next')),
   ]
 }

@@ -5,28 +5,30 @@ import { refusals } from '../../api.js'
 import { button } from '../../action.js'
 import { refresh } from '../../update.js'
 import { ago, bytes, count } from '../../format.js'
+import { panel } from '../../panel.js'
 import { table } from '../../table.js'
 import { label, queueAction } from './actions.js'
-import { getHistory, getQueue, getWorkers, resultsOf } from './api.js'
+import { getHistory, getQueue, getWorkers } from './api.js'
 import { charts } from './charts.js'
 import { JobList } from './joblist.js'
 import { jobFinder } from './jobpage.js'
 import { limitAction, limitText } from './limit.js'
+import { recallResults, resultsChooser } from './results.js'
 import { schedulerList } from './schedulers.js'
 import { badges, drain, firstState, link, oldest, rate, stateNames } from './status.js'
 
 /** @import { History, Queue, Worker } from './api.js' */
-/** @typedef {{queue: Queue, history: History, workers: Worker[], jobs: JobList | null, refused: Record<string, string>}} QueuePage */
+/** @typedef {{queue: Queue, history: History | null, workers: Worker[], jobs: JobList | null, refused: Record<string, string>}} QueuePage */
 
 /** @type {JobList | null} It outlives a refresh, with its search and selection. */
 let current = null
-let showWorkers = false
+let visit = 0 // counts the changes of page
 
 // Ends searches, and forgets the jobs, which the next user may not be allowed to see.
 function leave() {
   current?.close()
   current = null
-  showWorkers = false
+  visit++
 }
 addEventListener('hashchange', leave)
 addEventListener('logout', leave)
@@ -37,13 +39,15 @@ addEventListener('logout', leave)
  * @returns {Promise<QueuePage>}
  */
 export async function loadQueue(which, wanted) {
-  const address = location.hash, queue = await getQueue(which)
-  if (address !== location.hash) throw new Error('The page has changed.') // nobody sees this, and current stays the new page's
+  const mine = visit, queue = await getQueue(which)
+  if (mine !== visit) throw new Error('The page has changed.') // nobody sees this, and current stays the new page's
+  recallResults(queue)
+  const showWorkers = Boolean(document.querySelector('[data-key=workers][open]'))
   const state = queue.states.find(s => s === wanted) ?? firstState(queue)
   const jobs = current ??= state ? new JobList(queue.id, state) : null
   const [refused, history, { workers }] = await Promise.all([
     refusals({ limit: ['CONFIG', 'SET', 'queue-limits', '+'] }),
-    getHistory(queue.id), showWorkers && queue.workers ? getWorkers(queue.id) : { workers: [] }, jobs?.update(queue),
+    getHistory(queue.id).catch(() => null), showWorkers && queue.workers ? getWorkers(queue.id) : { workers: [] }, jobs?.update(queue),
   ])
   return { queue, history, workers, jobs, refused }
 }
@@ -63,15 +67,15 @@ export function renderQueue({ queue, history, workers, jobs, refused }) {
     queue.read_only && h('p', { class: 'notice wrap', 'data-key': 'read-only' },
       Object.keys(queue.actions).length === 0 && !queue.pausable && h('strong', {}, 'No actions are available. '), `${queue.read_only}.`),
     h('dl', { class: 'facts', 'data-key': 'facts' }, facts.map(([name, value]) => h('div', {}, h('dt', {}, name), h('dd', {}, value)))),
-    charts(queue, history),
+    panel('The history', () => charts(queue, history)),
     Boolean(queue.workers) && workerList(workers),
     queue.schedules && schedulerList(queue),
     jobFinder(queue),
     h('nav', { class: 'tabs', 'data-key': 'tabs', 'aria-label': 'States' }, queue.states.map(s =>
       h('a', { href: link(queue, s), 'aria-current': s === state && 'true' }, `${stateNames[s]} `, h('span', { class: 'dim' }, count(queue[s])))),
       queue.shared_states?.map(s => h('a', { href: link({ id: queue.shared_id ?? '' }, s) }, `${stateNames[s]} `, h('span', { class: 'dim' }, 'of all queues →')))),
-    queue.library === 'celery' && (state === 'failed' || state === 'completed') && resultsChooser(queue),
-    h('div', { 'data-key': 'state' }, jobs ? jobs.render(queue) : h('p', { class: 'dim empty' }, 'The jobs of this queue cannot be listed.')))
+    (state === 'failed' || state === 'completed') && resultsChooser(queue, leave),
+    h('div', { 'data-key': 'state' }, jobs ? panel('The jobs', () => jobs.render(queue)) : h('p', { class: 'dim empty' }, 'The jobs of this queue cannot be listed.')))
 }
 
 /** @param {Worker[]} workers */
@@ -84,23 +88,6 @@ function workerList(workers) {
     { head: 'Last seen', number: true, cell: w => ago(w.seen, '–') },
   ]
   return h('details', {
-    class: 'workers', 'data-key': 'workers', ontoggle: (/** @type {Event & {target: HTMLDetailsElement}} */ event) => {
-      showWorkers = event.target.open
-      refresh()
-    },
+    class: 'workers', 'data-key': 'workers', ontoggle: refresh,
   }, h('summary', {}, 'Show workers'), table('Workers', columns, workers, { empty: 'Loading…' }))
-}
-
-/** @param {Queue} queue */
-function resultsChooser(queue) {
-  const db = resultsOf(queue.id).results_db ?? queue.db
-  return h('p', { class: 'dim', 'data-key': 'results' }, `From Celery’s results in database ${db}. `, button('Change', undefined, {
-    title: 'Database of the results', text: 'It is the number at the end of Celery’s result_backend. This browser remembers it.', verb: 'Use it',
-    fields: [{ label: 'Database', name: 'db', type: 'number', min: 0, max: 15, value: db }],
-    run({ db }) {
-      localStorage.setItem(`results ${queue.id}`, `${Number(db)}`)
-      leave()
-      return `Reading results in database ${db}.`
-    },
-  }, { class: 'small' }))
 }

@@ -1,3 +1,4 @@
+import { param, setParams } from '../../route.js'
 import { redraw } from '../../update.js'
 import { getJobs } from './api.js'
 
@@ -6,21 +7,22 @@ import { getJobs } from './api.js'
 
 const pageSize = 20
 
-/** A Pager loads the jobs of one state, a page at a time. */
+/** A Pager loads the jobs of one state, a page at a time. The address has its filter, and its page if that has a fixed position. */
 export class Pager {
   /** @type {Row[]} */
   jobs = []
   /** @type {Filter} */
-  filter = { search: '', group: '' }
-  number = 1 // of the page
+  filter = { search: param('search'), group: param('group') }
+  number = Math.max(parseInt(param('page')) || 1, 1) // of the page
   total = 0 // jobs in the state, without the filter
   scanned = 0 // for this page
   next = '' // cursor
   loading = false
+  loadedAt = Date.now()
   error = ''
 
   /** @type {Position[]} Where the pages that led here start. The last is this page. */
-  #trail = [{}]
+  #trail = [{ offset: (this.number - 1) * pageSize }]
   #loader = new AbortController()
 
   /**
@@ -60,6 +62,7 @@ export class Pager {
   #go(number, trail) {
     this.number = number
     this.#trail = trail
+    setParams({ ...this.filter, page: this.searches || number === 1 ? '' : number })
     return this.load()
   }
 
@@ -89,7 +92,7 @@ export class Pager {
         }
         scanned += page.scanned
         position = { cursor: page.next }
-        Object.assign(this, { jobs, scanned, total: page.total, next: page.next, error: '' })
+        Object.assign(this, { jobs, scanned, total: page.total, next: page.next, error: '', loadedAt: Date.now() })
         if (this.searches) redraw()
       } while (this.next && jobs.length < pageSize)
       if (!jobs.length && this.number > 1 && !this.searches) return this.jump(1) // its jobs are gone

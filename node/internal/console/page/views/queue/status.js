@@ -2,23 +2,27 @@
 
 import { h } from '../../dom.js'
 import { count, span } from '../../format.js'
+import { address, param } from '../../route.js'
 
 /** @import { Queue, State } from './api.js' */
 
 /** @type {Record<State, string>} */
 export const stateNames = { waiting: 'Waiting', running: 'Running', delayed: 'Delayed', deferred: 'Deferred', failed: 'Failed', completed: 'Completed' }
 
+/** Links between the pages of a queue keep the database of its results. */
+const kept = () => ({ results_db: param('results_db') })
+
 /**
  * @param {{id: string}} queue
  * @param {State} [state]
  */
-export const link = (queue, state) => `#/queues/${encodeURIComponent(queue.id)}${state ? `/${state}` : ''}`
+export const link = (queue, state) => address(state ? ['queues', queue.id, state] : ['queues', queue.id], kept())
 
 /**
  * @param {{id: string}} queue
  * @param {string} job Its ID or ref.
  */
-export const jobLink = (queue, job) => `#/queues/job/${encodeURIComponent(queue.id)}/${encodeURIComponent(job)}`
+export const jobLink = (queue, job) => address(['queues', 'job', queue.id, job], kept())
 
 /**
  * Returns the state to open: failed jobs if there are any, or else the first state that has jobs.
@@ -38,6 +42,9 @@ export const flags = queue => [
   fullness(queue.limit?.used ?? 0), queue.paused ? 'paused' : '', queue.workers === 0 && queue.waiting ? 'no workers' : '',
   queue.abandoned ? `${count(queue.abandoned)} abandoned` : '',
 ].filter(Boolean)
+
+/** The words of those flags. */
+export const flagWords = new Set(['at', 'near', 'limit', 'paused', 'no', 'workers', 'abandoned'])
 
 /** @param {Queue} queue */
 export const badges = queue => flags(queue).map(flag => [' ', h('span', { class: 'badge candidate' }, flag)])
