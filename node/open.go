@@ -78,16 +78,16 @@ func (n *Node) openFront(l listeners) {
 		},
 	)
 	n.front = server.New(server.Options{
-		Backend: n, Passwords: c.files.passwords.accepted(), MaxClients: c.MaxClients,
-		WorkerUsers: c.WorkerUsers, ClientMemory: c.clientMemory(), LargestWrite: n.largestWrite, NearlyFull: n.nearlyFull, Hold: n.hold, Unprotected: c.ProtectedMode == "no",
+		Backend: n, Passwords: c.files.passwords.accepted(), Settings: c.settings,
+		ClientMemory: c.clientMemory(), LargestWrite: n.largestWrite, NearlyFull: n.nearlyFull, Hold: n.hold,
 		AwaitAcknowledged: func(ctx context.Context, anyNode bool) int64 { return n.replica.AwaitAcknowledged(ctx, anyNode) },
 		Expect:            func(bytes int) { n.replica.Expect(bytes) }, Spool: n.dir.Spool(),
 		Redirect: c.OnFollower == Redirect, RedirectAware: c.OnFollower == Auto,
 		Linearizable: c.Reads == Linearizable, SimpleDB: c.ClassicDialect == SimpleDB,
 		Name: c.Name, FirstID: int64(n.dir.Identity().ID>>44) << 32, // JavaScript can represent it
 		Version: c.Version, RunID: server.NodeID(n.links.id), Log: c.Log, Registerer: n.metrics.registry,
-		RedisAddr: l.redis.Addr().String(), ClassicAddr: l.classic.Addr().String(), TLS: c.files.clients != nil,
-		RedisVersion: c.RedisVersion, Queues: &n.queueHistory, Catalog: n.catalog, Feeder: n.external, Probe: n.external.probe, Views: n.views,
+		RedisAddr: l.main().Addr, TLS: l.main().TLS, ClassicAddr: l.classicAddr(),
+		RedisVersion: c.RedisVersion, Queues: &n.queueHistory, Catalog: n.catalog, Feeder: n.external, Probe: n.external.probe, Views: n.views, Peers: subscriberPeers(n.links),
 		OnSlow: func(c stats.SlowCommand) { n.telemetry.Slow(c) }, // it is opened after the front
 	})
 	n.users = newUserSync(c, n.front, n.dir)
@@ -112,7 +112,6 @@ func (n *Node) openAudit() (err error) {
 func (n *Node) openReplica() (err error) {
 	c := &n.cfg
 	n.clock = clock.New(c.Clock, c.Log)
-	maxMemory, _ := fsm.ParseBytes(c.MaxMemory)
 	n.actions = newActionLog(c.Log, n.links.members, func() bool { return n.front.Users() != nil })
 	n.onClose(func() { n.actions.summarize(true) })
 	cfg := replica.Config{
@@ -124,7 +123,7 @@ func (n *Node) openReplica() (err error) {
 		},
 		Tasks: n.tasks, Clock: n.clock, Events: &events{Server: n.front, catalog: n.catalog, external: n.external, users: n.users, actions: n.actions, metrics: n.metrics, log: c.Log, fail: n.fail},
 		Observer: n.auditor, Views: n.views, Compute: c.Host.Compute, Timing: replica.Timing(c.Timing), SkipEntries: c.SkipEntries,
-		SnapshotBytes: c.snapshotBytes(), MaxMemory: maxMemory, QueueLimits: fsm.FormatQueueLimits(fsm.ReadQueueLimits(c.QueueLimits)),
+		SnapshotBytes: c.snapshotBytes(), Settings: c.settings,
 		KeyLayouts: layouts.All().String(), KeyFilter: catalogKeys(), Memory: c.dataMemory(), DiskFull: n.disk.Full,
 		Closed: n.firstVoter.waits,
 	}
@@ -210,6 +209,7 @@ func (n *Node) start(l listeners) (err error) {
 		})
 	}
 	n.external.keys.start(n.tasks, n.links)
+	countSubscribers(n.tasks, n.links, n.front)
 	n.links.mux.Serve(n.links.router.Serve)
 	n.replica.Start()
 	n.links.book.Start(n.tasks)
@@ -240,17 +240,18 @@ func (n *Node) start(l listeners) (err error) {
 	}
 	warnOfOpenPeerPort(&n.cfg, n.tasks)
 
-	n.serve("redis", l.redis, false)
-	n.serve("classic", l.classic, true)
+	for _, c := range l.clients {
+		n.serve(c.port.Name, c.Listener, c.port)
+	}
 	if socket := listenOnSocket(&n.cfg); socket != nil {
 		n.onClose(func() { socket.Close() })
-		n.serve("socket", socket, false)
+		n.serve("socket", socket, n.front.LocalPort())
 	}
 	n.site.attach(n.status, n.front)
 	return nil
 }
 
 // serve accepts clients on a listener.
-func (n *Node) serve(name string, l net.Listener, classic bool) {
-	n.tasks.Go(func(context.Context) { n.listenerEnded(name, n.front.Serve(l, classic)) })
+func (n *Node) serve(name string, l net.Listener, port server.Port) {
+	n.tasks.Go(func(context.Context) { n.listenerEnded(name, n.front.Serve(l, port)) })
 }

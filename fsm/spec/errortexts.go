@@ -38,6 +38,8 @@ var errorTexts = map[ErrorID]string{
 	"disk-behind":      "MISCONF The disks have no space for this write until the nodes have reclaimed some. Try again, and if it keeps failing, delete data or enlarge the volumes.",
 	"disk-limit":       "ERR command ended without effect: it would write more than … MB, half of the disk space that the nodes can spare; change less data at a time, or enlarge the volumes",
 	"pinned-memory":    "OOM command not allowed when used memory > the pinned limit: keys and other data that cannot move to disk fill half of the smallest node's memory. Drain queues, delete finished jobs, or give the nodes more memory.",
+	"database-full":    "OOM command not allowed when used memory > 'db-maxmemory': database … has reached its quota of … bytes. Drain its queues, delete keys, or raise the quota.",
+	"link-databases":   "ERR the primary uses database …, and this cluster has …: run CONFIG SET databases …, and follow the primary again",
 	"queue-full":       "QUEUEFULL the queue … would exceed its limit of …, so this command or transaction has had no effect. Wait for its workers, or change the limit with \"trivet limit\"",
 	"queue-limits":     "ERR there can be at most … queue limits; use patterns",
 	"pause-limit":      "ERR at most … keys can be paused, with names of 1 to … bytes",
@@ -57,6 +59,11 @@ var errorTexts = map[ErrorID]string{
 	"users-pending":   "LOADING the users file has not been applied yet; try again shortly",
 	"pop-returned":    "LOADING this node could not be reached for a while, and the elements have returned to their key: send the command again",
 	"simpledb-level":  "LOADING Some nodes of the cluster do not support simpledb's commands yet: finish the upgrade.",
+
+	// Users who are confined to some databases.
+	"database-denied":        "NOPERM No permissions to access database",
+	"script-database-denied": "ERR ACL failure in script: No permissions to access database",
+	"database-rules-level":   "ERR the rules db=, alldbs and resetdbs need cluster level …: upgrade all nodes, and remove --max-level",
 
 	// DUMP and RESTORE of keys.
 	"dump-classic":   "ERR Redis has no encoding for an array, a dictionary or a null of the classic protocol",

@@ -47,8 +47,8 @@ server:
   onFollower: forward
   # -- Read consistency: `linearizable` sees every acknowledged write, `local` those of the same pod. Defaults to `linearizable`
   reads: ""
-  # -- Maximum client connections per node
-  maxClients: 10000
+  # -- Maximum client connections per node; defaults to 10000
+  maxClients: ""
   # -- Data size, in memory and on disk together, at which writes that add data fail, such as 4gb. If empty or 0, the volume is the limit
   maxMemory: ""
   # -- Limits on waiting jobs, by queue or pattern: `{mail: {jobs: 1000}, "bull:*": {jobs: 5000, bytes: 64mb}}`. See docs/queues.md
@@ -74,6 +74,9 @@ server:
   # -- Extra flags for `trivet serve`
   extraArgs: []
 
+# -- Any CONFIG setting of docs/config.md: `{timeout: 300, db-maxmemory: "2=8mb 3=1gb"}`. A change replaces the pods
+settings: {}
+
 auth:
   # -- Require a password
   enabled: true
@@ -87,6 +90,8 @@ auth:
   passwordKey: password
   # -- Secret with a `users.acl` key of lines such as `user joe on >secret ~jobs:* +@all`; reloaded on change
   usersSecret: ""
+  # -- Instead of usersSecret, the rules of each user, with the SHA-256 of its password: `{joe: "on #HASH db=1 ~* +@all -@admin"}`
+  users: {}
 
 peerSecret:
   # -- Your own Secret with a `peer-secret` key from `trivet secret`; generated once if empty. Nodes use the first line and accept all
@@ -101,8 +106,12 @@ gossip:
   existingSecret: ""
 
 tls:
-  # -- Require TLS on the redis and classic ports
+  # -- Require TLS on the ports for clients
   enabled: false
+  # -- The Redis port with TLS: 6379 or 6380
+  port: 6379
+  # -- Keep port 6379 open without TLS, while clients switch to port 6380. See docs/kubernetes.md, Turn on TLS without an outage
+  keepPlain: false
   # -- Secret with tls.crt, tls.key and ca.crt; reloaded on change
   existingSecret: ""
   # -- Require client certificates: `no`, `optional` or `yes`
@@ -121,6 +130,18 @@ tls:
     renewBefore: 720h
     # -- Extra DNS names, such as those in external.announce
     dnsNames: []
+
+sentinel:
+  # -- Open port 26379, which answers only Sentinel's questions, for clients that need a real Sentinel
+  enabled: false
+  # -- Require a login there. Without one, it tells anyone the nodes' addresses, but no data
+  auth: false
+  # -- Whether it has TLS: true or false. If empty, it does when tls.enabled is set without tls.keepPlain
+  tls: ""
+
+classic:
+  # -- Open port 31337, for the classic protocol
+  enabled: true
 
 peerTLS:
   # -- Mutual TLS between nodes. Enable it at install time: nodes with and without it cannot communicate
@@ -172,7 +193,7 @@ service:
   loadBalancerClass: ""
   # -- CIDRs allowed to use the load balancer
   loadBalancerSourceRanges: []
-  # -- Fixed node ports, such as `{redis: 30379, classic: 30337}`
+  # -- Fixed node ports, such as `{redis: 30379, redis-tls: 30380, sentinel: 30279, classic: 30337}`
   nodePorts: {}
   # -- Send clients to a pod in their own zone, on Kubernetes 1.31 or newer. If that pod's machine dies, they cannot connect until Kubernetes notices
   preferSameZone: false
@@ -188,7 +209,7 @@ leaderService:
   loadBalancerClass: ""
   # -- CIDRs allowed to use the load balancer
   loadBalancerSourceRanges: []
-  # -- Fixed node ports, such as `{redis: 30379, classic: 30337}`
+  # -- Fixed node ports, such as `{redis: 30379, redis-tls: 30380, sentinel: 30279, classic: 30337}`
   nodePorts: {}
 
 external:
@@ -198,7 +219,7 @@ external:
   type: LoadBalancer
   # -- The host:port that each pod announces to clients; `$(POD_NAME)`, `$(POD_INDEX)` and `$(HOST_IP)` are expanded. With NodePort, defaults to the host's address and node port
   announce: ""
-  # -- First node port, a multiple of 10. Pod N uses this plus N
+  # -- First node port, a multiple of 10. Pod N uses this plus N for port 6379, 10 more for 6380, and 20 more for 26379
   nodePortBase: 30370
   # -- Service annotations; `$(POD_NAME)` and `$(POD_INDEX)` are expanded
   annotations: {}
@@ -207,12 +228,29 @@ external:
   # -- CIDRs allowed to use the load balancer
   loadBalancerSourceRanges: []
 
+ingress:
+  # -- Create an Ingress for the console; needs auth.enabled. See docs/kubernetes.md, The console
+  enabled: false
+  # -- The console's host name
+  host: ""
+  # -- IngressClass; empty for the default
+  className: ""
+  # -- Ingress annotations
+  annotations: {}
+  # -- Annotations of its Service, FULLNAME-console
+  serviceAnnotations: {}
+  tls:
+    # -- Serve HTTPS. Turn it off only if a load balancer before the controller does that
+    enabled: true
+    # -- Secret with the host's certificate; empty for the controller's default
+    secretName: ""
+
 networkPolicy:
   # -- Restrict the peer and gossip ports to the release's own pods
   enabled: true
-  # -- NetworkPolicyPeers allowed on the redis and classic ports: `[{podSelector: {matchLabels: {queue: "true"}}}]`. Empty allows everyone
+  # -- NetworkPolicyPeers allowed on the Redis, Sentinel and classic ports: `[{podSelector: {matchLabels: {queue: "true"}}}]`. Empty allows everyone
   clients: []
-  # -- NetworkPolicyPeers allowed on the http port. Empty allows everyone
+  # -- NetworkPolicyPeers allowed on the http port, such as Prometheus and the Ingress controller. Empty allows everyone
   monitoring: []
   # -- Extra ingress rules
   extraIngress: []
@@ -371,6 +409,8 @@ metrics:
     enabled: false
     # -- Labels
     labels: {}
+    # -- Changes to alerts, by name: `{TrivetJobsWaiting: {threshold: 3600, for: 10m, labels: {severity: critical}}, TrivetSharedMachine: {enabled: false}}`. See docs/alerts.md
+    alerts: {}
     # -- Extra rule groups
     groups: []
   dashboard:

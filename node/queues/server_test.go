@@ -56,6 +56,7 @@ func TestOnNode(t *testing.T) {
 		{"TakenAgain", testTakenAgain}, {"CeleryTakers", testCeleryTakers}, {"RunningChild", testRunningChild},
 		{"ReleasedPriority", testReleasedPriority}, {"SetAsideWithPriority", testSetAsideWithPriority},
 		{"Bytes", testBytes}, {"BytesWithLargeJob", testBytesWithLargeJob}, {"ExpiredJobs", testExpiredJobs}, {"NotDue", testNotDue},
+		{"ConfinedUsers", testConfinedUsers}, {"ConfinedScan", testConfinedScan}, {"UnusedDatabases", testUnusedDatabases},
 		{"NoPlainList", testNoPlainList}, {"SeparatorInName", testSeparatorInName}, {"SlowScan", testSlowScan}, {"Restart", testRestart},
 	} {
 		t.Run(c.name, func(t *testing.T) {

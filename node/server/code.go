@@ -53,7 +53,7 @@ func (s *Server) bind() []localFunc {
 	all := code{}
 	conn := func(s *session) *client.Conn { return &s.Conn }
 	for _, family := range []code{
-		connectionCode, infoCode, configCode, queueCode, transactionCode, scriptCode, waitCode, debugCode, simpleCode,
+		connectionCode, infoCode, configCode, selectCode, queueCode, transactionCode, scriptCode, waitCode, debugCode, simpleCode,
 		ofNode(s.table.Commands()),
 		ofNode(s.info.Commands()),
 		ofNode(s.latency.Commands()),
@@ -87,6 +87,9 @@ func (s *Server) bind() []localFunc {
 
 // local calls the function of a Local row.
 func (s *session) local(r *command.Row, args [][]byte) resp.Value {
+	if s.Sentinel {
+		return s.srv.sentinel.funcs[r.Index](s, args)
+	}
 	return s.srv.funcs[r.Index](s, args)
 }
 

@@ -57,7 +57,7 @@ type pipeline struct {
 	actions  []jobAction // to be logged
 	ready    []readyReply
 	pop      *blocked // nil for none
-	// receivers are the replies to PUBLISH by place: the subscribers on this node when the command was read. Nil for none.
+	// receivers are the replies to PUBLISH by place: the subscribers when the command was read. Nil for none.
 	receivers map[int]int64
 
 	reads    int  // that have joined the writes
@@ -122,7 +122,7 @@ func (s *session) write(r *command.Row, args [][]byte, typed []bool) error {
 	s.feeds.ShowMonitors(r, args)
 	s.feeds.TrackLogged(r, args)
 	if r.Special && workarounds.IsPoll(r.Command, args) {
-		args = workarounds.LimitPoll(args, s.peek, s.srv.admission)
+		args = workarounds.LimitPoll(args, s.peek, &s.admission)
 	}
 	c, name, sent, number := r.Command, args[0], len(args), s.popNumber(r, args)
 	fetches, takes := r.Fetches(args), r.MayTake(args)

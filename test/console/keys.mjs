@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { after, afterEach, before, test } from 'node:test'
-import { button, client, closePages, env, inspect, launch, run, scriptErrors, see, show, visit } from './driver.mjs'
+import { act, button, client, closePages, env, inspect, launch, run, scriptErrors, see, show, visit } from './driver.mjs'
 
 const binary = text => ({ base64: Buffer.from(text, 'latin1').toString('base64') })
 const script = (lua, ...args) => ['EVAL', lua, '0', ...args.map(String)]
@@ -136,6 +136,37 @@ test('what a user may not read is unknown', async () => {
   assert.equal(await page.getByRole('row').filter({ hasText: 't:ttl' }).locator('[data-head=Expires]').textContent(), '–')
   await page.goto('/#/keys/3/user:1')
   await page.getByRole('option', { name: '3: 150,000 keys' }).waitFor({ state: 'attached' })
+})
+
+test('each database has its usage, and a full one is marked', async () => {
+  await run(['SELECT', '9'], ['SETRANGE', 'filler', '3000000', 'x'], ['CONFIG', 'SET', 'db-maxmemory', '9=1mb 10=8mb'], ['CONFIG', 'SET', 'db-maxmemory-policy', '10=allkeys-lrm'])
+  const page = await visit('/#/databases'), row = db => page.getByRole('row').filter({ hasText: `Database ${db}` })
+  await see('full', row(9))
+  assert.match(await row(9).innerText(), /1\s+\d\.\d MB\s+\d+ % of 1\.0 MB\s+noeviction\s+0/)
+  assert.match(await row(10).innerText(), /0 % of 8\.0 MB\s+allkeys-lrm/)
+  await page.getByRole('link', { name: 'Keys of database 9' }).click()
+  await page.getByRole('link', { name: 'filler' }).waitFor()
+  await run(['SELECT', '9'], ['DEL', 'filler'])
+})
+
+test('a user who is confined to some databases starts in the first, and sees no other', async () => {
+  await run(['CONFIG', 'SET', 'databases', '256'], ['SELECT', '200'], ['RPUSH', 'theirs', 'job'],
+    ['ACL', 'SETUSER', 'team', 'on', '>team', '~*', '+@all', '-@admin', 'db=200,201'], ['ACL', 'LOG', 'RESET'])
+  const page = await visit('/', { user: 'team' })
+  await see(/^1 queue$/, page)
+  await show(page, 'Databases')
+  await see('Database 200', page)
+  assert.deepEqual(await page.getByRole('rowheader').allTextContents(), ['Database 200'])
+  await show(page, 'Keys')
+  await page.getByRole('link', { name: 'theirs' }).click()
+  await see('job', value(page))
+  assert.deepEqual(await run(['ACL', 'LOG']), [[]])
+  await show(page, 'Queues')
+  await page.getByRole('table').getByRole('link', { name: 'theirs' }).click()
+  await act(page, button('Delete all', page), 'Delete 1 job')
+  await see('No waiting jobs.', page)
+  await page.goto('/#/keys/4')
+  await page.getByRole('alert').getByText(/permissions.*database/i).waitFor()
 })
 
 test('the read-only user of the docs gets no errors, and causes no denials', async () => {

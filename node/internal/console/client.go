@@ -18,6 +18,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/internal/web"
+	"github.com/trivetdb/trivet/node/queues"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -71,6 +72,8 @@ type client struct {
 	keeps bool
 	// dismissed is the reply with which a node that was removed or has diverged ended the connection.
 	dismissed error
+
+	selection queues.Selection
 
 	last  auditLine // not logged yet
 	times int       // of such commands
