@@ -23,13 +23,13 @@ const render = ({ entries, nodes, silent }) => [
   silentNotice(silent, 'slow commands'),
   h('p', { class: 'dim' }, `From ${new Intl.ListFormat('en').format(nodes)}, newest first. A slow command makes others wait, so look for the longest at that time.`),
   table('Slow commands', [
-    { head: 'When', cell: e => ago(e.at) },
+    { head: 'When', cell: e => h('span', { class: 'label' }, ago(e.at)) },
     { head: 'Duration', number: true, cell: e => micros(e.took) },
     { head: 'Command', cell: e => h('code', { class: 'cut' }, e.args.map(printable).join(' ')) },
     { head: 'Node', cell: e => e.node },
     { head: 'Client', cell: e => h('a', { href: address(['clients'], { filter: e.addr }) }, h('code', { class: 'address' }, e.addr)) },
-    { head: 'Name', cell: e => h('span', { class: 'wrap' }, printable(e.name) || '–') },
-    { head: 'User', cell: e => h('span', { class: 'wrap' }, printable(e.user)) },
+    { head: 'Name', cell: e => h('span', { class: 'label' }, printable(e.name) || '–') },
+    { head: 'User', cell: e => h('span', { class: 'label' }, printable(e.user)) },
   ], entries, { key: e => `${e.node} ${e.id}`, empty: 'No command took longer than slowlog-log-slower-than.' }),
 ]
 

@@ -41,7 +41,7 @@ const reasons = { auth: 'wrong password', command: 'command not allowed', key: '
 /** @param {Denial[]} log */
 const denials = log => table('Denied requests', [
   { head: 'When', cell: e => `${span(+e['age-seconds'])} ago` },
-  { head: 'User', cell: e => h('span', { class: 'wrap' }, printable(e.username)) },
+  { head: 'User', cell: e => h('span', { class: 'label' }, printable(e.username)) },
   { head: 'Reason', cell: e => reasons[e.reason] ?? e.reason },
   { head: 'Object', cell: e => h('code', { class: 'cut' }, printable(e.object)) },
   { head: 'Count', number: true, cell: e => e.count },

@@ -18,7 +18,7 @@ import { readers } from './pages.js'
 /** @typedef {{where: Where, facts: Facts, length?: number, page?: Page, problem?: string}} KeyPage */
 
 // Characters that are shown of an element. One that is alone can be a page of a string, with every byte escaped.
-const maxShown = 4096, maxShownAlone = 80 * 1024
+const maxShown = 2048, maxShownAlone = 80 * 1024
 
 /**
  * @param {Where} where
