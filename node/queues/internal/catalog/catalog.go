@@ -133,6 +133,7 @@ type Allowed = func(db int, command []string) bool
 
 // Answer returns the reply to QUEUE LIST with some options. Allowed is nil for the node itself.
 func (k *Catalog) Answer(ctx context.Context, options []string, allowed Allowed) (resp.Value, error) {
+	options, withBytes := cutWithBytes(options)
 	ask, ok := parseQuestion(options)
 	if !ok {
 		return resp.Err("ERR syntax error"), nil
@@ -161,6 +162,9 @@ func (k *Catalog) Answer(ctx context.Context, options []string, allowed Allowed)
 		for i := range found.Found {
 			found.Found[i].Alone = false
 		}
+	}
+	if withBytes && v.err == nil {
+		return found.encodeWithBytes(v.c)
 	}
 	return found.encode(), v.err
 }

@@ -29,11 +29,12 @@ var Library = &model.Library{
 			model.Running:   slices.Concat(place.At(p.key("wip", name), place.Front), place.At(key+intermediate, place.Front)),
 			model.Delayed:   slices.Concat(place.InSorted(p.key("scheduled", name)).Timed(place.ByScore), place.InSorted(p.key("deferred", name)).Held()),
 			model.Deferred:  place.InSorted(p.key("deferred", name)).Held(),
-			model.Failed:    place.NewestFirst(p.key("failed", name)),
-			model.Completed: place.NewestFirst(p.key("finished", name)),
+			model.Failed:    place.NewestFirst(p.key("failed", name)).Unexpired(),
+			model.Completed: place.NewestFirst(p.key("finished", name)).Unexpired(),
 		}}
 	},
 	IDs: true, Owns: model.HasPrefix(defaultPrefix), Bookkeeping: `^rq:(workers|queues)(:|$)`,
+	Storage: model.Storage{JobKey: func(q *model.Queue, id string) string { return prefixOf(q.Entry).job(id) }},
 	Reader:  model.Reader{Decode: decodeRQ, Reads: rqReads, Relative: rqRelative, NoOutcome: "; canceled jobs and those behind a rate limit are not shown"},
 	Monitor: model.Monitor{Workers: rqWorkers, Abandoned: workersGone, Schedulers: rqSchedulers, Inspect: model.PausedBy(func(q *model.Queue) string { return prefixOf(q.Entry).key("suspended") })},
 	Editor: model.Editor{
