@@ -1,8 +1,10 @@
 package exec
 
 import (
-	"container/heap"
+	"cmp"
 	"math"
+	"slices"
+	"strings"
 
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
@@ -10,8 +12,11 @@ import (
 
 // Other numbers need a new level.
 const (
-	sampleShare = 16  // of the keys that a dbPolicy looks at, it evicts one in so many
+	sampleShare = 8   // of the keys that a dbPolicy looks at, it evicts one in so many
 	minSample   = 256 // keys
+	maxSample   = 4 * maxEvictedPerEntry
+	// lrmRound is the bytes that a round of LRM frees beyond the excess. All databases wait for it, so it is short.
+	lrmRound = 64 << 10
 )
 
 // A dbPolicy evicts the keys of one database, by the policy of its quota. Like a Policy it runs between requests, and goes on
@@ -25,7 +30,12 @@ type dbPolicy struct {
 
 func (p dbPolicy) keys() *keyspace.DB { return p.store.Keys.DBs.At(p.DB) }
 
-func (p dbPolicy) margin() int { return min(p.Bytes/marginShare, maxMargin) }
+func (p dbPolicy) margin() int {
+	if p.Policy == settings.VolatileTTL {
+		return min(p.Bytes/marginShare, maxMargin)
+	}
+	return max(min(p.Bytes/marginShare, lrmRound), keyspace.SampleUnit(p.Bytes)/sampleShare)
+}
 
 // evictable returns how many bytes the policy can free at least.
 func (p dbPolicy) evictable() int {
@@ -49,78 +59,61 @@ func (p dbPolicy) victims() []keyspace.Key {
 	if p.Policy == settings.VolatileTTL {
 		return byDeadline{s, p.margin(), s.Keys.EarliestOf(p.DB), k.Volatile()}.victims(excess, 0)
 	}
-	oldest := oldestKeys{wanted: excess}
-	look := func(o *keyspace.Object) { p.consider(&oldest, o) }
-	if p.Policy == settings.VolatileLRM && k.Expiring() < k.Size/sampleShare { // a sample of all keys would have few of them
+	seen := sample{dbPolicy: p, excess: excess}
+	if p.Policy == settings.VolatileLRM && k.Expiring() < k.Size/sampleShare { // most keys of a shard would be of no use
 		for _, d := range s.Keys.EarliestOf(p.DB) {
-			if look(k.Get([]byte(d.Key))); oldest.enough() {
+			if seen.add(k.Get([]byte(d.Key)).Summary()); seen.enough() {
 				break
 			}
 		}
-		return oldest.keys()
+		return seen.oldest()
 	}
-	for objects := range k.Sample(NewPRNG(s.Keys.Index).Next()) {
-		if objects(look); oldest.enough() {
+	for shard := range k.Sample(NewPRNG(s.Keys.Index).Next()) {
+		if shard(seen.add); seen.enough() {
 			break
 		}
 	}
-	return oldest.keys()
+	return seen.oldest()
 }
 
-// consider adds a key to a sample, if the policy may evict it.
-func (p dbPolicy) consider(sample *oldestKeys, o *keyspace.Object) {
-	s := p.store
-	if p.Policy == settings.VolatileLRM && (o.ExpireAt() == 0 || s.Keys.JobKeys.HoldsJob(o.Key)) {
-		return
-	}
-	key := candidate{Key: keyspace.Key{DB: p.DB, Name: o.Key}, rev: o.Rev}
-	key.bytes = keyspace.KeyOverhead + len(o.Key) + o.Bytes()
+// A sample has keys that a policy may evict. Nothing depends on the order in which they come.
+type sample struct {
+	dbPolicy
+	excess int // bytes that have to go
+	all    []keyspace.Summary
+	bytes  int // of all, but of each no more than the excess, so that a large key does not end the sample
+}
+
+func (s *sample) add(key keyspace.Summary) {
+	jobs, volatile := &s.store.Keys.JobKeys, s.Policy == settings.VolatileLRM
 	switch {
-	case key.bytes > p.Bytes: // it would push out all others first, and then go as well
-		key.rev = 0
-	case p.Policy == settings.VolatileLRM && s.Keys.JobKeys.IsLock(o.Key):
-		key.rev = math.MaxUint64
-	}
-	sample.add(key)
-}
-
-// oldestKeys keeps as few of the oldest keys that it is given as free some bytes. Which those are does not depend on the
-// order in which they come. It implements heap.Interface, with the newest on top.
-type oldestKeys struct {
-	recentKeys
-	wanted int // bytes
-	seen   int // keys
-}
-
-func (o *oldestKeys) Less(i, j int) bool { return o.all[j].olderThan(&o.all[i]) }
-
-func (c *candidate) olderThan(other *candidate) bool {
-	return c.rev < other.rev || c.rev == other.rev && c.Name < other.Name
-}
-
-func (o *oldestKeys) suffice() bool { return o.bytes >= o.wanted || len(o.all) >= maxEvictedPerEntry }
-
-func (o *oldestKeys) add(c candidate) {
-	o.seen++
-	if o.suffice() && o.all[0].olderThan(&c) {
+	case volatile && (!key.Expires || jobs.HoldsJob(key.Name)):
 		return
+	case key.Bytes > s.Quota.Bytes: // it would push out all others first, and then go as well
+		key.Rev = 0
+	case volatile && jobs.IsLock(key.Name):
+		key.Rev = math.MaxUint64
 	}
-	heap.Push(o, c)
-	for o.bytes-o.all[0].bytes >= o.wanted || len(o.all) > maxEvictedPerEntry {
-		heap.Pop(o)
-	}
+	s.all = append(s.all, key)
+	s.bytes += min(key.Bytes, s.excess)
 }
 
-// enough reports whether the keys are a small share of those that were seen.
-func (o *oldestKeys) enough() bool {
-	return o.suffice() && o.seen >= max(sampleShare*len(o.all), minSample)
+func (s *sample) enough() bool {
+	return s.bytes >= sampleShare*s.excess && len(s.all) >= minSample || len(s.all) >= maxSample
 }
 
-// keys empties the heap, and returns the oldest first.
-func (o *oldestKeys) keys() []keyspace.Key {
-	keys := make([]keyspace.Key, len(o.all))
-	for i := range keys {
-		keys[len(keys)-1-i] = heap.Pop(o).(candidate).Key
+// oldest returns as many of the keys as free the excess.
+func (s *sample) oldest() (keys []keyspace.Key) {
+	slices.SortFunc(s.all, func(a, b keyspace.Summary) int {
+		if a.Rev != b.Rev { // cmp.Or would compare the names each time
+			return cmp.Compare(a.Rev, b.Rev)
+		}
+		return strings.Compare(a.Name, b.Name)
+	})
+	for freed := 0; freed < s.excess && len(keys) < min(len(s.all), maxEvictedPerEntry); {
+		key := s.all[len(keys)]
+		keys = append(keys, keyspace.Key{DB: s.DB, Name: key.Name})
+		freed += key.Bytes
 	}
 	return keys
 }

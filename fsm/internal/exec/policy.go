@@ -168,7 +168,7 @@ func (p byDeadline) victims(extraBytes, extraPinned int) (keys []keyspace.Key) {
 	return keys
 }
 
-// A candidate is a key that may be evicted, and what it would free.
+// A candidate is a key with a deadline, and what it would free.
 type candidate struct {
 	keyspace.Key
 	bytes, pinned int
