@@ -137,7 +137,7 @@ var owners = map[string][]string{
 	"github.com/hashicorp/...": {"node", "node/..."},
 	"go.etcd.io/...":           {"node/internal/store", "test/bench/load"}, // where it is a server to compare with
 	"github.com/spf13/...":     {"cmd/trivet"},
-	"github.com/redis/...":     {"cmd/trivet", "cmd/trivet/internal/ingest", cli + "admin", cli + "bench", cli + "helmhook", cli + "jobs", cli + "move", "test/..."},
+	"github.com/redis/...":     {"cmd/trivet", "cmd/trivet/internal/ingest", cli + "admin", cli + "bench", cli + "demo", cli + "helmhook", cli + "jobs", cli + "move", "test/..."},
 	"github.com/yuin/...":      {"fsm/internal/lua", "fsm/internal/lua/..."},
 	"github.com/minio/...":     {cli + "backupstore"},
 	"go.opentelemetry.io/...":  {"node/internal/telemetry"},

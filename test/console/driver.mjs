@@ -113,5 +113,7 @@ export async function inspect(page) {
 
 // picture saves a screenshot if the run is to make pictures.
 export async function picture(page, name, options = {}) {
-  if (env.PICTURES) await page.screenshot({ path: `${env.PICTURES}/${name}.png`, ...options })
+  if (!env.PICTURES) return
+  await page.locator('#said p').waitFor({ state: 'detached' })
+  await page.screenshot({ path: `${env.PICTURES}/${name}.png`, ...options })
 }
