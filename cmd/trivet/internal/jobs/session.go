@@ -136,10 +136,10 @@ type Target struct {
 // Lookup finds a queue. A name that cannot be typed may be written with the escapes that
 // "trivet queues" shows, such as \xff.
 func (s *Session) Lookup(ctx context.Context, t Target) (queues.Queue, error) {
-	q, err := s.finder.Lookup(ctx, s.do, t.DB, t.Library, t.Name)
+	q, err := s.finder.Lookup(ctx, s.Conn().Do, t.DB, t.Library, t.Name)
 	name, quoteErr := strconv.Unquote(`"` + strings.ReplaceAll(t.Name, `"`, `\"`) + `"`)
 	if errors.Is(err, queues.ErrNotFound) && quoteErr == nil && name != t.Name {
-		if q, err := s.finder.Lookup(ctx, s.do, t.DB, t.Library, name); err == nil {
+		if q, err := s.finder.Lookup(ctx, s.Conn().Do, t.DB, t.Library, name); err == nil {
 			return q, nil
 		}
 	}
@@ -151,7 +151,7 @@ func (s *Session) Lookup(ctx context.Context, t Target) (queues.Queue, error) {
 func (s *Session) LookupState(ctx context.Context, t Target, state queues.State) (queues.Queue, error) {
 	q, err := s.Lookup(ctx, t)
 	if err == nil && state == queues.Failed && t.Library == "" && q.Library == "list" {
-		leased, err := s.finder.Lookup(ctx, s.do, t.DB, queues.Leases, q.Name)
+		leased, err := s.finder.Lookup(ctx, s.Conn().Do, t.DB, queues.Leases, q.Name)
 		if err == nil && leased.Failed != nil && *leased.Failed > 0 {
 			return leased, nil
 		}
@@ -161,7 +161,7 @@ func (s *Session) LookupState(ctx context.Context, t Target, state queues.State)
 
 // HasSetAside reports whether the server has moved jobs of a queue to KEY:dead.
 func (s *Session) HasSetAside(ctx context.Context, q *queues.Queue) bool {
-	dead, err := s.finder.Of(ctx, s.do, q.DB, q.Key+":dead")
+	dead, err := s.finder.Of(ctx, s.Conn().Do, q.DB, q.Key+":dead")
 	return err == nil && dead.Waiting != nil && *dead.Waiting > 0
 }
 
@@ -178,7 +178,7 @@ func (s *Session) Namesakes(ctx context.Context, q *queues.Queue) (dbs []int, _ 
 
 // Destination finds the queue that jobs are moved to, which may be a new one.
 func (s *Session) Destination(ctx context.Context, from *queues.Queue, name string) (queues.Queue, error) {
-	return s.finder.Destination(ctx, s.do, from, "", name)
+	return s.finder.Destination(ctx, s.Conn().Do, from, "", name)
 }
 
 // Jobs reads pages until it has n jobs that match the query, or there are no more.
