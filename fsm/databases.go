@@ -14,11 +14,6 @@ const DatabaseCount, DatabaseMemory, DatabasePolicy = settings.Databases, settin
 // NoEviction is the default policy.
 const NoEviction = settings.NoEviction
 
-// AmendsDatabases returns what a value that begins with a plus sign makes of DatabaseMemory or DatabasePolicy. It returns other values as they are.
-func AmendsDatabases(name, present, text string) string {
-	return settings.AmendsDatabases(name, present, text)
-}
-
 // A DatabaseUsage describes one database.
 type DatabaseUsage struct {
 	DB             int

@@ -158,7 +158,38 @@ func TestLoweredQuotaLeavesAReserve(t *testing.T) {
 	t.Parallel()
 	c := &shortCluster{replicas: newReplicas(t, fsm.NewestLevel), now: 1000, refusal: quotaRefusal(0, 1000)}
 	c.accepts("SETRANGE backlog 3000000 v", "SETTINGS|SET db-maxmemory 0=1000", "worker SETRANGE result 500000 v", "DEL backlog", "PUBLISH c m")
-	c.refuses("worker SETRANGE more 2000000 v")
+	c.refuses("worker SETRANGE more 1200000 v")
+}
+
+// A node has a worker's refused request wait and sends it again. That would never end.
+func TestRequestBeyondAnyReserveFails(t *testing.T) {
+	t.Parallel()
+	c := &shortCluster{replicas: newReplicas(t, fsm.NewestLevel), now: 1000}
+	c.accepts("SETTINGS|SET db-maxmemory 0=1000000")
+	v := c.send("worker SETRANGE huge 3000000 v")
+	if _, waits := fsm.RefusalOf(v); waits || !spec.ErrorID("database-too-small").Matches(v) || c.steady.Keys() != 0 {
+		t.Errorf("%+v", v)
+	}
+}
+
+func TestQuotasAreOverriddenOneByOne(t *testing.T) {
+	t.Parallel()
+	m := fsmtest.New(t)
+	for _, step := range [][3]string{
+		{"db-maxmemory-flag", "1=10 2=20", "1=10 2=20"},
+		{"db-maxmemory", "+ 2=21 3=31", "1=10 2=21 3=31"},
+		{"db-maxmemory-flag", "1=11 2=20 6=60", "1=11 2=21 3=31 6=60"},
+		{"db-maxmemory", "+ 1=0 2=", "2=20 3=31 6=60"},
+		{"db-maxmemory", "6=61", "1=11 2=20 6=61"},
+	} {
+		var got []string
+		for _, q := range m.Set(step[0], step[1]).State.Settings().Quotas() {
+			got = append(got, fmt.Sprint(q.DB, "=", q.Bytes))
+		}
+		if strings.Join(got, " ") != step[2] {
+			t.Errorf("after %q: %q", step, got)
+		}
+	}
 }
 
 func TestCacheEvictsOnlyItsOwn(t *testing.T) {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/node/internal/backend"
 	"github.com/trivetdb/trivet/node/internal/host"
 	"github.com/trivetdb/trivet/node/memory"
 	"github.com/trivetdb/trivet/node/textfile"
@@ -100,11 +101,12 @@ type Config struct {
 	// if at least three voters remain. Default: 5 min.
 	DeadAfter time.Duration
 
-	files         *files         // that Validate has read; nil before
-	settings      fsm.Configured // that the flags give, once Validate has run
-	memory        int64          // availableMemory when Validate ran
-	unknownLevels uint64         // how many of the newest levels the node does not know, as an older version; set by tests only
-	onLoopback    bool           // treats the peer and gossip addresses as local; set by tests only
+	files         *files                // that Validate has read; nil before
+	settings      fsm.Configured        // that the flags give, once Validate has run
+	configuration backend.Configuration // likewise
+	memory        int64                 // availableMemory when Validate ran
+	unknownLevels uint64                // how many of the newest levels the node does not know, as an older version; set by tests only
+	onLoopback    bool                  // treats the peer and gossip addresses as local; set by tests only
 
 }
 
@@ -180,6 +182,7 @@ func (c *Config) Validate() error {
 		return err
 	}
 	c.files, c.memory, c.settings = &files, availableMemory(), c.configured()
+	c.configuration = backend.ConfigurationOf(c.settings.Replicated())
 	files.warn(c.Log)
 	for _, secret := range [][2]string{{"password", c.Password}, {"peer-secret", c.PeerSecret}} {
 		if textfile.IsVariable(secret[1]) {

@@ -19,7 +19,7 @@ func describeDatabases(r *replica.Replica) (all []backend.Database) {
 	for _, u := range r.Usage() {
 		usage[u.DB] = u
 	}
-	for db := range sum.Settings.Databases() {
+	for db := range fsm.Databases {
 		if sum.Settings.Quota(db) != nil || sum.Settings.PolicyOf(db) != fsm.NoEviction {
 			usage[db] = usage[db]
 		}
@@ -29,7 +29,7 @@ func describeDatabases(r *replica.Replica) (all []backend.Database) {
 		reserve, full := sum.Hold.FullDatabases[db]
 		d := backend.Database{
 			DB: db, Keys: u.Keys, Expiring: u.Expiring, ExpiringHashes: u.ExpiringHashes, Bytes: u.Bytes, EvictedKeys: u.Evicted,
-			Policy: sum.Settings.PolicyOf(db), Full: full, JobsHeld: server.HoldsJobs(reserve),
+			Policy: sum.Settings.PolicyOf(db), Full: full, JobsHeld: server.HoldsJobs(reserve), Absent: db >= sum.Settings.Databases(),
 		}
 		if q := sum.Settings.Quota(db); q != nil {
 			d.MaxBytes = int64(q.Bytes)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -97,10 +98,36 @@ func TestConfiguredDatabaseIsNeverRefused(t *testing.T) {
 	})
 }
 
+// One node's stray file must not evict a queue when that node comes to lead.
+func TestConfigurationNeedsAMajority(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		c := startCluster(t, 3, nil)
+		leader := c.settled()
+		leader.must("RPUSH", "jobs", strings.Repeat("j", 1000))
+		reconfigure := func(m *member) {
+			m.stop()
+			m.conf.Settings = map[string]string{"db-maxmemory": "0=100", "db-maxmemory-policy": "0=allkeys-lrm"}
+			m.start()
+			c.settled()
+		}
+		stray := c.others(leader)[0]
+		reconfigure(stray)
+		leader.must("RAFT", "TRANSFER", stray.conf.Name)
+		until(t, "the stray node leads", stray.group.Leads)
+		time.Sleep(time.Minute)
+		if got := leader.problems(backend.CheckSettings); len(got) != 2 || leader.config("db-maxmemory") != "" || leader.replica.KeyCount() != 1 {
+			t.Fatalf("%d keys, the quotas %q, and the problems %q", leader.replica.KeyCount(), leader.config("db-maxmemory"), got)
+		}
+		reconfigure(leader)
+		until(t, "the quota of the majority", func() bool { return leader.config("db-maxmemory") == "0=100" })
+	})
+}
+
 // otherValues has a value to configure and one to set, for each setting that takes no small number.
 var otherValues = map[string][2]string{
 	"client-output-buffer-limit": {"normal 5000000 0 0 slave 0 0 0 pubsub 6000000 0 0", "normal 7000000 0 0 slave 0 0 0 pubsub 6000000 0 0"},
-	"db-maxmemory":               {"2=1000000", "3=1000000"},
+	"db-maxmemory":               {"2=1000000", "2=2000000"},
 	"db-maxmemory-policy":        {"2=allkeys-lrm", "2=volatile-lrm"},
 	"maxmemory":                  {"50000000", "60000000"},
 	"maxmemory-clients":          {"50000000", "60000000"},

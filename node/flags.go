@@ -30,7 +30,7 @@ type Flag struct {
 	Setting string   // of CONFIG SET that it gives; "" for none
 	Default any      // of the field's type
 	Choices []string // all values that it may have; nil where it has more
-	Kind    string   // "size" or "listener" if the command line accepts more spellings than Config does
+	Kind    string   // "size", "listener", "words", or "sizes" for words that end in one, if the command line accepts more spellings than Config does
 
 	setDefault func()
 	check      func() []error
@@ -156,9 +156,9 @@ func (c *Config) nodeFlags() []Flag {
 		),
 		group("Limits",
 			newFlag(&c.MaxClients, "max-clients", 10000, "maximum number of client connections; further connections get an error; CONFIG SET maxclients overrides it", between(1, math.MaxInt32, "use 1 or more")).gives("maxclients"),
-			newFlag(&c.MaxMemory, "max-memory", "0", "size limit for keys and values, in memory or on disk, such as 512mb, above which commands that add data are refused; 0 means no limit; the leader's value applies, so use the same on all nodes; CONFIG SET maxmemory overrides it", checkBytes).of("size").gives("maxmemory"),
-			newFlag(&c.QueueLimits, "queue-limits", "", "limits on the waiting jobs of queues and on their size, such as \"mail=1000 bull:*=5000/64mb\"; the leader's value applies, so use the same on all nodes; trivet limit overrides it for a queue or pattern (default: none)", validSetting(fsm.QueueLimits)).gives(fsm.QueueLimits),
-			newFlag(&c.WorkerUsers, "worker-users", "", "users that workers log in as, separated by spaces; a full cluster or queue never refuses them, and treats all others as producers; use the same on all nodes (default: none)", validSetting(fsm.WorkerUsers)).gives(fsm.WorkerUsers),
+			newFlag(&c.MaxMemory, "max-memory", "0", "size limit for keys and values, in memory or on disk, such as 512mb, above which commands that add data are refused; 0 means no limit; use the same on all nodes; CONFIG SET maxmemory overrides it", checkBytes).of("size").gives("maxmemory"),
+			newFlag(&c.QueueLimits, "queue-limits", "", "limits on the waiting jobs of queues and on their size, such as \"mail=1000 bull:*=5000/64mb\"; use the same on all nodes; trivet limit overrides it for a queue or pattern (default: none)", validSetting(fsm.QueueLimits)).of("words").gives(fsm.QueueLimits),
+			newFlag(&c.WorkerUsers, "worker-users", "", "users that workers log in as, separated by spaces; a full cluster or queue never refuses them, and treats all others as producers; use the same on all nodes (default: none)", validSetting(fsm.WorkerUsers)).of("words").gives(fsm.WorkerUsers),
 			newFlag(&c.SnapshotBytes, "snapshot-bytes", "64mb", "take a snapshot when the log has grown by this much, or by the size of the data if that is larger; lower values mean faster restarts and more frequent snapshots", checkBytes).of("size"),
 			newFlag(&c.MaxClientMemory, "max-client-memory", "", "memory for the requests and replies of all clients of this node together, above which large ones wait their turn; 0 means no limit; CONFIG SET maxmemory-clients overrides it (default: 3/32 of the available memory)", optional(checkBytes)).of("size").gives("maxmemory-clients"),
 		),

@@ -123,7 +123,7 @@ func (n *Node) openReplica() (err error) {
 		},
 		Tasks: n.tasks, Clock: n.clock, Events: &events{Server: n.front, catalog: n.catalog, external: n.external, users: n.users, actions: n.actions, metrics: n.metrics, log: c.Log, fail: n.fail},
 		Observer: n.auditor, Views: n.views, Compute: c.Host.Compute, Timing: replica.Timing(c.Timing), SkipEntries: c.SkipEntries,
-		SnapshotBytes: c.snapshotBytes(), Settings: c.settings,
+		SnapshotBytes: c.snapshotBytes(), Settings: c.settings, Agreed: n.majorityAgrees,
 		KeyLayouts: layouts.All().String(), KeyFilter: catalogKeys(), Memory: c.dataMemory(), DiskFull: n.disk.Full,
 		Closed: n.firstVoter.waits,
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/internal/peer"
 	"github.com/trivetdb/trivet/node/server"
 )
 
@@ -31,6 +32,9 @@ var settingHelp = map[string]string{
 	"work-memory":                "memory that one request may take; 0 derives it from the nodes' memory",
 }
 
+// settingKinds has the Flag.Kind of those that have one.
+var settingKinds = map[string]string{fsm.DatabaseMemory: "sizes", fsm.DatabasePolicy: "words", "work-memory": "size"}
+
 // settingFlags returns the flags of the settings in settingHelp.
 func (c *Config) settingFlags() (flags []Flag) {
 	if c.Settings == nil {
@@ -46,7 +50,7 @@ func (c *Config) settingFlags() (flags []Flag) {
 			name = "idle-timeout" // other commands read TRIVET_TIMEOUT
 		}
 		flags = append(flags, Flag{
-			Name: name, Setting: setting, Help: help + " " + describeDefault(server.DefaultSetting(setting)), Field: value, Default: "",
+			Name: name, Setting: setting, Help: help + " " + describeDefault(server.DefaultSetting(setting)), Field: value, Default: "", Kind: settingKinds[setting],
 			setDefault: func() {},
 			check: func() []error {
 				return faults(name, []string{value.String()}, []func(string) error{optional(validSetting(setting))})
@@ -95,4 +99,13 @@ func (c *Config) configured() fsm.Configured {
 		given[f.Setting], _ = server.ParseSetting(f.Setting, text)
 	}
 	return given
+}
+
+// majorityAgrees reports whether most voters have this node's configured value for a setting, as far as it has heard.
+func (n *Node) majorityAgrees(setting string) bool {
+	voters, agreeing := peer.CountVoters(n.group.Members(), func(m peer.Member) bool {
+		status, heard := n.links.peers.Last(m.ID)
+		return m.ID == n.group.ID() || !heard.IsZero() && n.cfg.configuration.Agrees(status.Configuration, setting)
+	})
+	return 2*agreeing > voters
 }

@@ -90,7 +90,7 @@ func withoutValue(err error) error {
 
 // synonyms maps the options of redis-cli and redis-server to the flags that may replace them.
 var synonyms = map[string][]string{
-	"host": {"addr", "redis"}, "port": {"addr", "redis"}, "p": {"addr", "redis"}, "bind": {"redis"},
+	"host": {"addr", "redis"}, "port": {"addr", "redis"}, "p": {"addr", "redis"}, "bind": {"redis"}, "tls-port": {"redis-tls"},
 	"url": {"addr"}, "uri": {"addr"}, "u": {"addr"}, "s": {"addr"}, "address": {"addr"},
 	"a": {"password"}, "auth": {"password"}, "pass": {"password"}, "requirepass": {"password"},
 	"n": {"db"}, "dir": {"data"}, "aclfile": {"users-file"},

@@ -14,6 +14,9 @@ import (
 // leaves what it does not recognize for Validate to report.
 func canonicalize(cfg *node.Config) {
 	for _, f := range cfg.Flags() {
+		if value, ok := f.Field.(node.SettingValue); ok {
+			_ = value.Set(canonicalSetting(f.Kind, value.String())) // it takes any text
+		}
 		text, ok := f.Field.(*string)
 		switch {
 		case !ok:
@@ -36,6 +39,23 @@ func canonicalize(cfg *node.Config) {
 		}
 	}
 	cfg.Join = join
+}
+
+// canonicalSetting rewrites the sizes in a value of a Flag.Kind.
+func canonicalSetting(kind, text string) string {
+	switch kind {
+	case "size":
+		return canonicalSize(text)
+	case "sizes":
+		words := strings.Fields(text)
+		for i, word := range words {
+			if name, size, found := strings.Cut(word, "="); found {
+				words[i] = name + "=" + canonicalSize(size)
+			}
+		}
+		return strings.Join(words, " ")
+	}
+	return text
 }
 
 // nodeFlagName is canonicalName for the flags of serve. It also lets the name of a CONFIG setting stand for the flag that gives it.

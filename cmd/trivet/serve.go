@@ -130,6 +130,9 @@ func nodeFlags(cmd *cobra.Command, cfg *node.Config) (errs func() error) {
 			panic(fmt.Sprintf("--%s: no flag can be a %T", f.Name, f.Default))
 		}
 		addFlags(cmd.Flags(), f.Group, to)
+		if f.Kind == "words" || f.Kind == "sizes" {
+			to.Lookup(f.Name).Annotations[takesWords] = nil
+		}
 		if f.Choices != nil {
 			completeChoices(cmd, f.Name, f.Choices...)
 		}

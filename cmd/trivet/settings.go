@@ -127,6 +127,7 @@ func setFrom(f *pflag.Flag, value yaml.Node) error {
 		return err
 	}
 	list, many := f.Value.(pflag.SliceValue)
+	_, words := f.Annotations[takesWords]
 	switch {
 	case unset(f.Name, value):
 		return nil
@@ -140,8 +141,32 @@ func setFrom(f *pflag.Flag, value yaml.Node) error {
 		return list.Replace(all)
 	case many:
 		return errors.New("use a list")
+	case words:
+		return setWords(f, value)
 	}
 	return errors.New("use one value")
+}
+
+// takesWords is the annotation of a flag whose value is words, so that a file may have a list or a map instead.
+const takesWords = "words"
+
+// setWords sets such a flag to the items of a list, or to NAME=VALUE for each pair of a map.
+func setWords(f *pflag.Flag, value yaml.Node) error {
+	var words []string
+	if value.Kind == yaml.SequenceNode {
+		if err := value.Decode(&words); err != nil {
+			return err
+		}
+		return f.Value.Set(strings.Join(words, " "))
+	}
+	var pairs map[string]string
+	if err := value.Decode(&pairs); err != nil {
+		return err
+	}
+	for _, name := range slices.Sorted(maps.Keys(pairs)) {
+		words = append(words, name+"="+strings.ReplaceAll(pairs[name], " ", ""))
+	}
+	return f.Value.Set(strings.Join(words, " "))
 }
 
 func environmentName(flag string) string {

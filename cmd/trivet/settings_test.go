@@ -45,7 +45,8 @@ heartbeat-timeout: soon
 		file+":5: name: use one value", file+":6: kubernetes-labels: ", `log-level "loud"`, file+":8: heartbeat-timeout: ")
 	for text, want := range map[string]string{"a: b: c": "yaml: ", "name: a\nname: b": "already defined",
 		"max-memory: 1gb\nmaxmemory: 2gb": "max-memory is also set in line 1", "db-maxmemory-policy: 2=allkeys-lru": "volatile-lrm or allkeys-lrm",
-		"db-maxmemory: 2=8mb,3=1gb": "spaces separate databases", "databases: 300": "between 16 and 256"} {
+		"db-maxmemory: 2=8mb,3=1gb": "spaces separate databases", "databases: 300": "between 16 and 256",
+		"db-maxmemory: 1=1gb 1=2gb": "named twice", "tls-port: 6380": "redis-tls"} {
 		_, errs, status := cluster.Run(t, "serve", "--config", writeFile(t, "trivet.yaml", text))
 		if status != 2 || !strings.Contains(errs, want) {
 			t.Errorf("%q: exit status %d: %s", text, status, errs)

@@ -108,6 +108,10 @@ func TestConfigAccepted(t *testing.T) {
 		{"max-memory:\njoin: null", "join", "[]"},
 		{"gossip: 8000\njoin: [a.example.org]", "join", "[a.example.org:8000]"},
 		{"queue-metrics: [' a, b']", "queue-metrics", `[" a, b"]`},
+		{"db-maxmemory: {2: 1.5 GB, 1: 2Mi}", "db-maxmemory", "1=2097152 2=1610612736"},
+		{"db-maxmemory-policy: [1=volatile-lrm, 2=allkeys-lrm]", "db-maxmemory-policy", "1=volatile-lrm 2=allkeys-lrm"},
+		{"worker-users: [a, b]", "worker-users", "a b"},
+		{"queue-limits: {mail: 1000, 'bull:*': 5000/64mb}", "queue-limits", "bull:*=5000/64mb mail=1000"},
 		{"data: null", "data", "data"},
 		{"data: ~", "data", "~"}, // it exists, and may hold the node's data
 	} {

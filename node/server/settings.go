@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"errors"
+	"strings"
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
@@ -33,7 +34,6 @@ func configRewrite(*session, [][]byte) resp.Value { return resp.OK }
 // configSet sets all parameters or none. A follower forwards it even if it redirects other
 // writes, since it is about all nodes.
 func configSet(s *session, args [][]byte) resp.Value {
-	_ = s.catchUp() // a value may keep parts of the present one; without a leader the write fails
 	changes, v := s.srv.config.Changes(s.Ctx, args[2:])
 	if len(changes) > 1 {
 		v, s.call.fault = s.applySettings(changes)
@@ -46,7 +46,11 @@ func DefaultSetting(name string) string { return config.Default(name) }
 
 // ParseSetting returns the canonical form of a value in a node's configuration.
 func ParseSetting(name, text string) (string, error) {
-	return config.Parse(name, config.Default(name), text)
+	value, err := config.Parse(name, config.Default(name), text)
+	if rules, amends := strings.CutPrefix(value, "+ "); amends { // here there are no others to keep
+		return fsm.ParseSetting(name, rules)
+	}
+	return value, err
 }
 
 // The rows of package fsm that settings need.

@@ -103,6 +103,8 @@ func (all FullDatabases) Judge(q *settings.Quota, before, now int64, a *Activity
 	used, reserve := now-f.Base, f.reserve()
 	switch {
 	case growth <= 0, before <= quota && now <= Overshoot(quota):
+	case growth > f.Base+reserve: // so nobody waits for space, and sends it through the log again and again
+		return all, Rejection{Reply: spec.ErrorID("database-too-small").Reply(growth, q.DB, q.Bytes)}
 	case a.Added() > 0 && !p.Worker:
 		return all, Rejection{Reply: quotaRefusal(q), Jobs: a.Added()}
 	case a.leasesTooMuch(used, reserve):

@@ -1,8 +1,10 @@
 package settings
 
 import (
+	"cmp"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/trivetdb/trivet/fsm/internal/level"
 )
@@ -13,14 +15,30 @@ const configuredSuffix = "-flag"
 
 // Configured are the settings that a node's configuration gives, by name and in canonical form.
 //
-// Those that the state reads must be equal on all nodes, so the leader puts its own into the log: see Updates. The
-// others apply to each node alone: see Apply.
+// Those that the state reads must be equal on all nodes, so the leader puts its own into the log if a majority has them: see
+// Updates. The others apply to each node alone: see Apply.
 type Configured map[string]string
 
-// Updates returns the pairs of names and values that bring a cluster's settings up to date at a level.
-func (c Configured) Updates(s *Settings, at uint64) (pairs [][]byte) {
-	add := func(name, value string) { pairs = append(pairs, []byte(name), []byte(value)) }
+// Replicated returns those that the state reads.
+func (c Configured) Replicated() Configured {
+	replicated := Configured{}
 	for _, known := range knownSettings {
+		if value, given := c[known.name]; given && known.reader == theState {
+			replicated[known.name] = value
+		}
+	}
+	return replicated
+}
+
+// Updates returns the pairs of names and values that bring a cluster's settings up to date at a level. It leaves a
+// setting as it is unless agreed reports true for its name.
+func (c Configured) Updates(s *Settings, at uint64, agreed func(name string) bool) (pairs [][]byte) {
+	for _, known := range knownSettings {
+		add := func(name, value string) {
+			if agreed(known.name) {
+				pairs = append(pairs, []byte(name), []byte(value))
+			}
+		}
 		wanted, given := c[known.name]
 		present, stored := s.values[known.name+configuredSuffix]
 		switch {
@@ -65,12 +83,7 @@ func (c Configured) Overridden(s *Settings) (names []string) {
 		value, set := s.values[name]
 		switch {
 		case !set || name == Databases:
-		case name == QueueLimits: // rule by rule
-			applied := ReadQueueLimits(c[name] + " " + value)
-			if slices.ContainsFunc(ReadQueueLimits(c[name]), func(l QueueLimit) bool { return !slices.Contains(applied, l) }) {
-				names = append(names, name)
-			}
-		case value != c[name]:
+		case overlay(name, c[name], value) != overlay(name, value, c[name]):
 			names = append(names, name)
 		}
 	}
@@ -81,12 +94,36 @@ func (c Configured) Overridden(s *Settings) (names []string) {
 func layered(values map[string]string) map[string]string {
 	effective := maps.Clone(values)
 	for _, known := range knownSettings {
-		_, set := values[known.name]
-		if value, configured := values[known.name+configuredSuffix]; configured && !set && known.reader == theState {
-			effective[known.name] = value
+		above, set := values[known.name]
+		switch below, configured := values[known.name+configuredSuffix]; {
+		case !configured || known.reader != theState:
+		case set:
+			effective[known.name] = overlay(known.name, below, above)
+		default:
+			effective[known.name] = below
 		}
 	}
 	return effective
+}
+
+// overlay returns what a value makes of one below it. Settings for several queues or databases are replaced rule by rule.
+func overlay(name, below, above string) string {
+	switch name {
+	case QueueLimits:
+		return FormatQueueLimits(ReadQueueLimits(below + " " + above))
+	case DatabaseMemory, DatabasePolicy:
+		return formatByDatabase(readByDatabase(below + " " + above))
+	}
+	return above
+}
+
+// amend returns what a value makes of the present one in its layer. Only one that begins with a plus sign keeps any of that.
+func amend(name, present, value string) string {
+	hasRules := name == QueueLimits || name == DatabaseMemory || name == DatabasePolicy
+	if !hasRules || value != amends && !strings.HasPrefix(value, amends+" ") {
+		return value
+	}
+	return cmp.Or(overlay(name, present, value[len(amends):]), Unset)
 }
 
 // KeepConfigured returns restored settings with the configuration of the cluster that they come into.

@@ -12,7 +12,7 @@ import (
 )
 
 // The settings of databases, from level 6 on. Databases is their number, which never falls, so that no key is out of
-// reach. The other two have words such as 2=8mb and 2=allkeys-lrm.
+// reach. The other two have words such as 2=8mb and 2=allkeys-lrm, and are layered and amended as QueueLimits is.
 const Databases, DatabaseMemory, DatabasePolicy = "databases", "db-maxmemory", "db-maxmemory-policy"
 
 // The policies of a database, besides VolatileTTL.
@@ -34,11 +34,12 @@ type databases struct {
 
 func readDatabases(values map[string]string) (d databases) {
 	d.further = furtherDatabases(values[Databases])
-	d.policies, _ = readByDatabase(values[DatabasePolicy], parseDatabasePolicy)
-	sizes, _ := readByDatabase(values[DatabaseMemory], parseQuota)
+	d.policies = readByDatabase(values[DatabasePolicy])
+	sizes := readByDatabase(values[DatabaseMemory])
 	for _, db := range slices.Sorted(maps.Keys(sizes)) {
-		bytes, _ := strconv.Atoi(sizes[db])
-		d.quotas = append(d.quotas, Quota{db, bytes, d.policy(db)})
+		if bytes, _ := strconv.Atoi(sizes[db]); bytes > 0 && bytes <= maxLimit {
+			d.quotas = append(d.quotas, Quota{db, bytes, d.policy(db)})
+		}
 	}
 	return d
 }
@@ -76,63 +77,74 @@ func (s *Settings) PolicyOf(db int) string { return s.databases.policy(db) }
 // byDatabase returns the parser of a setting with a value for some databases.
 func byDatabase(parse func(string) (string, error)) func(string) (string, error) {
 	return func(text string) (string, error) {
-		values, err := readByDatabase(text, parse)
-		var words []string
-		for _, db := range slices.Sorted(maps.Keys(values)) {
-			words = append(words, fmt.Sprintf("%d=%s", db, values[db]))
+		rest, amending := strings.CutPrefix(strings.TrimSpace(text), amends)
+		values := map[int]string{}
+		for word := range strings.FieldsSeq(rest) {
+			db, value, ok := cutDatabase(word)
+			if !ok || strings.Contains(value, ",") {
+				return "", fmt.Errorf("%.80q is not DB=VALUE, with a database from 0 to %d; spaces separate databases", word, keyspace.Databases-1)
+			}
+			if _, twice := values[db]; twice {
+				return "", fmt.Errorf("database %d is named twice", db)
+			}
+			var err error
+			if value != "" {
+				value, err = parse(value)
+			}
+			if err != nil {
+				return "", fmt.Errorf("%.80q: %w", word, err)
+			}
+			values[db] = value
 		}
-		return strings.Join(words, " "), err
+		if amending {
+			return strings.TrimSpace(amends + " " + formatByDatabase(values)), nil
+		}
+		maps.DeleteFunc(values, func(_ int, value string) bool { return value == "" })
+		return formatByDatabase(values), nil
 	}
 }
 
-// readByDatabase reads words of the form DB=VALUE. The last word for a database counts. Parse returns "" for the default.
-func readByDatabase(text string, parse func(string) (string, error)) (values map[int]string, _ error) {
+func cutDatabase(word string) (db int, value string, ok bool) {
+	number, value, found := strings.Cut(word, "=")
+	n, err := strconv.ParseUint(number, 10, 8)
+	return int(n), value, found && err == nil
+}
+
+// readByDatabase reads words of the form DB=VALUE. The last word for a database counts, and one without a value removes it.
+func readByDatabase(text string) map[int]string {
+	values := map[int]string{}
 	for word := range strings.FieldsSeq(text) {
-		number, given, found := strings.Cut(word, "=")
-		db, err := strconv.ParseUint(number, 10, 8)
-		if !found || err != nil || strings.Contains(given, ",") {
-			return nil, fmt.Errorf("%.80q is not DB=VALUE, with a database from 0 to %d; spaces separate databases", word, keyspace.Databases-1)
-		}
-		value, err := parse(given)
-		switch {
-		case err != nil:
-			return nil, fmt.Errorf("%.80q: %w", word, err)
+		switch db, value, ok := cutDatabase(word); {
+		case !ok:
 		case value == "":
-			delete(values, int(db))
-		case values == nil:
-			values = map[int]string{int(db): value}
+			delete(values, db)
 		default:
-			values[int(db)] = value
+			values[db] = value
 		}
 	}
-	return values, nil
+	return values
+}
+
+func formatByDatabase(values map[int]string) string {
+	var words []string
+	for _, db := range slices.Sorted(maps.Keys(values)) {
+		words = append(words, fmt.Sprintf("%d=%s", db, values[db]))
+	}
+	return strings.Join(words, " ")
 }
 
 func parseQuota(text string) (string, error) {
 	bytes, ok := ParseBytes(text)
-	switch {
-	case text == "", ok && bytes == 0:
-		return "", nil
-	case !ok || bytes > maxLimit:
-		return "", errors.New("use a size such as 100mb or 1gb")
+	if !ok || bytes > maxLimit {
+		return "", errors.New("use a size such as 100mb or 1gb, or 0 for no quota")
 	}
 	return strconv.FormatUint(bytes, 10), nil
 }
 
 func parseDatabasePolicy(text string) (string, error) {
 	switch policy := strings.ToLower(text); policy {
-	case "", NoEviction:
-		return "", nil
-	case VolatileTTL, VolatileLRM, AllKeysLRM:
+	case NoEviction, VolatileTTL, VolatileLRM, AllKeysLRM:
 		return policy, nil
 	}
 	return "", errors.New("use noeviction, volatile-ttl, volatile-lrm or allkeys-lrm; the last two evict the least recently modified keys, since reads leave no trace for LRU or LFU")
-}
-
-// AmendsDatabases returns what a value that begins with a plus sign makes of a setting's present one. It returns other values as they are.
-func AmendsDatabases(name, present, text string) string {
-	if rest, ok := strings.CutPrefix(text, amends); ok && (name == DatabaseMemory || name == DatabasePolicy) {
-		return present + " " + rest
-	}
-	return text
 }

@@ -108,14 +108,6 @@ func FormatQueueLimits(rules []QueueLimit) string {
 	return strings.Join(words, " ")
 }
 
-// amendQueueLimits returns what a value makes of the present one.
-func amendQueueLimits(present, value string) string {
-	if value != amends && !strings.HasPrefix(value, amends+" ") {
-		return value
-	}
-	return cmp.Or(FormatQueueLimits(ReadQueueLimits(present+value[len(amends):])), Unset)
-}
-
 // QueueLimits returns the rules of both layers, in the order of their precedence. They must not be changed.
 func (s *Settings) QueueLimits() []QueueLimit { return s.queues }
 

@@ -104,9 +104,7 @@ func With(s *Settings, pairs [][]byte) *Settings {
 	maps.Copy(values, s.values)
 	for i := 0; i+1 < len(pairs); i += 2 {
 		name, value := string(pairs[i]), string(pairs[i+1])
-		if name == QueueLimits {
-			value = amendQueueLimits(values[name], value)
-		}
+		value = amend(name, values[name], value)
 		if name == Databases && furtherDatabases(value) <= furtherDatabases(values[name]) {
 			continue
 		}
@@ -126,8 +124,8 @@ func newSettings(values map[string]string) *Settings {
 		return None
 	}
 	s := &Settings{values: values, effective: layered(values)}
-	s.queues = ReadQueueLimits(values[QueueLimits+configuredSuffix] + " " + values[QueueLimits])
 	values = s.effective
+	s.queues = ReadQueueLimits(values[QueueLimits])
 	s.work = workLimitsOf(values)
 	s.databases = readDatabases(values)
 	s.memory, _ = ParseBytes(values[maxMemory])

@@ -14,9 +14,10 @@ type Database struct {
 	Bytes       int64  `json:"bytes"`     // of keys and values, the estimate that the quota limits
 	MaxBytes    int64  `json:"max_bytes"` // its quota; 0 for none
 	Policy      string `json:"policy"`
-	EvictedKeys uint64 `json:"evicted_keys"` // since the node started
-	Full        bool   `json:"full"`         // its producers are refused
-	JobsHeld    bool   `json:"jobs_held"`    // its workers wait, since little of its reserve is left
+	EvictedKeys uint64 `json:"evicted_keys"`     // since the node started
+	Full        bool   `json:"full"`             // its producers are refused
+	JobsHeld    bool   `json:"jobs_held"`        // its workers wait, since little of its reserve is left
+	Absent      bool   `json:"absent,omitempty"` // it has a quota or a policy, but the cluster has fewer databases
 
 	ExpiringHashes int `json:"-"` // hashes with fields that expire, for INFO
 }
@@ -30,6 +31,9 @@ const nearQuota = 0.8
 func (d *Database) problems() []Problem {
 	raise := fmt.Sprintf(`or raise its quota with CONFIG SET db-maxmemory "+ %d=SIZE"`, d.DB)
 	switch {
+	case d.Absent:
+		return []Problem{{CheckDatabases, false, fmt.Sprintf("database %d has a quota or a policy, but does not exist", d.DB),
+			fmt.Sprintf("raise the setting databases to at least %d, or correct the number", d.DB+1)}}
 	case d.JobsHeld:
 		return []Problem{{CheckWorkers, true, fmt.Sprintf("database %d is beyond its quota, and its workers wait for space for their results and subtasks", d.DB),
 			"delete results or unwanted jobs there, " + raise}}

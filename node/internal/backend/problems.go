@@ -61,6 +61,7 @@ func (s *ClusterStatus) Diagnose() (found []Problem) {
 	for _, d := range s.Node.Databases {
 		found = append(found, d.problems()...)
 	}
+	found = append(found, differingSettings(s.Members)...)
 	for _, name := range s.Node.Overridden {
 		back := fsm.Unset
 		if name == fsm.WorkerUsers {

@@ -20,8 +20,9 @@ type Member struct {
 	Classic string `json:"classic"` // for classic clients; "" if that port is off
 	HTTP    string `json:"http"`    // for probes and metrics
 	Ports
-	Version string `json:"version"`
-	Machine string `json:"machine,omitempty"` // that it runs on; "" if it does not say
+	Version       string        `json:"version"`
+	Machine       string        `json:"machine,omitempty"` // that it runs on; "" if it does not say
+	Configuration Configuration `json:"configuration,omitempty"`
 	// Level is the cluster's level in the node's state, NewestLevel the highest one that
 	// its version knows; see fsm.NewestLevel.
 	Level       uint64 `json:"level"`

@@ -74,6 +74,7 @@ func (r *Replica) RaiseLevel(ctx context.Context, level uint64) error {
 }
 
 // proposeSettings has the leader put its configuration into the log if the state has another, so that all nodes use the same.
+// It needs a majority for each setting, or one stray file could have keys evicted after a failover.
 func (r *Replica) proposeSettings(ctx context.Context) {
 	if !r.group.Leads() {
 		return
@@ -93,7 +94,7 @@ func (r *Replica) proposeSettings(ctx context.Context) {
 func (r *Replica) settingsAt(level uint64) *fsm.Group {
 	var present *fsm.Settings
 	r.View(func(s *fsm.State) { present = s.Settings() })
-	pairs := r.cfg.Settings.Updates(present, level)
+	pairs := r.cfg.Settings.Updates(present, level, r.cfg.Agreed)
 	if layouts, _ := present.Get(fsm.KeyLayouts); fsm.FeatureKeyLayouts.On(level) && layouts != r.cfg.KeyLayouts {
 		pairs = append(pairs, []byte(fsm.KeyLayouts), []byte(cmp.Or(r.cfg.KeyLayouts, fsm.Unset)))
 	}

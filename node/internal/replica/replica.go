@@ -32,11 +32,12 @@ type Config struct {
 	Compute   func(input []byte, progress func(steps int)) // see host.Host
 
 	Timing        Timing
-	SkipEntries   []uint         // indexes of log entries that an operator has all nodes leave out
-	SnapshotBytes int64          // of log, after which a snapshot is due at the earliest
-	Settings      fsm.Configured // that this node proposes as leader
-	KeyLayouts    string         // likewise; see layout.Set
-	Memory        int64          // of this node, in bytes; what does not fit into a share of it is evicted
+	SkipEntries   []uint                    // indexes of log entries that an operator has all nodes leave out
+	SnapshotBytes int64                     // of log, after which a snapshot is due at the earliest
+	Settings      fsm.Configured            // that this node proposes as leader
+	Agreed        func(setting string) bool // whether a majority is configured as this node is; may be nil if there are no Settings
+	KeyLayouts    string                    // likewise; see layout.Set
+	Memory        int64                     // of this node, in bytes; what does not fit into a share of it is evicted
 
 	KeyFilter fsm.KeyFilter // chooses the keys for Search
 	Closed    func() bool   // whether this node, as the leader, refuses the writes of other nodes

@@ -109,11 +109,7 @@ func constant(value string) parameter { return func(*Parameters) string { return
 
 // Value returns the value that applies now.
 func (p *Parameters) Value(name string) string {
-	settings := p.Settings.Load()
-	if name == fsm.QueueLimits { // CONFIG SET adds to the configured ones
-		return fsm.FormatQueueLimits(settings.QueueLimits())
-	}
-	if value, ok := settings.Get(name); ok {
+	if value, ok := p.Settings.Load().Get(name); ok {
 		return value
 	}
 	return parameters[name](p)
@@ -132,7 +128,7 @@ func Parse(name, present, text string) (string, error) {
 	if name == "client-output-buffer-limit" && text != fsm.Unset && len(strings.Fields(text)) > 0 {
 		text = present + " " + text // classes that are not named keep their limits
 	}
-	return fsm.ParseSetting(name, fsm.AmendsDatabases(name, present, text))
+	return fsm.ParseSetting(name, text)
 }
 
 // Get answers CONFIG GET.
@@ -224,7 +220,7 @@ func (p *Parameters) check(name, value string) error {
 		return p.checkUsers(value)
 	case fsm.DatabaseCount:
 		present := p.Settings.Load().Databases()
-		if n, _ := strconv.Atoi(value); max(n, fsm.FirstDatabases) < present {
+		if n, _ := strconv.Atoi(value); n < present && value != fsm.Unset {
 			return fmt.Errorf("the cluster has %d databases, and cannot go back to fewer; unused ones cost nothing", present)
 		}
 	}

@@ -24,7 +24,7 @@ var settingDocs = map[string]struct{ flag, values, about string }{
 	"acllog-max-len":             {about: "Entries in each node's ACL LOG"},
 	"client-output-buffer-limit": {values: "`normal` or `pubsub`, a size, `0 0`", about: "[Replies queued](limits.md) for one client. There are no soft limits"},
 	fsm.DatabaseCount:            {about: "How many [databases](teams.md#more-databases) there are. It can only be raised"},
-	fsm.DatabaseMemory:           {values: "`DB=SIZE` for each database. After a first word `+`, the others stay, and `DB=` removes one", about: "The [quotas](teams.md#quotas) of databases"},
+	fsm.DatabaseMemory:           {values: "`DB=SIZE` for each database, with 0 for no quota. After a first word `+`, the others stay, and `DB=` removes one", about: "The [quotas](teams.md#quotas) of databases"},
 	fsm.DatabasePolicy:           {values: "`DB=POLICY` in the same way: `noeviction`, `volatile-ttl`, `volatile-lrm` or `allkeys-lrm`", about: "Which of its own keys a [cache](teams.md#caches) evicts at its quota"},
 	"latency-monitor-threshold":  {about: "Milliseconds from which LATENCY records an event; 0 for none"},
 	"maxclients":                 {flag: "--max-clients", about: "[Connections](limits.md#connections) to each node"},
@@ -60,8 +60,10 @@ Each setting is also a flag of 'trivet serve' with a variable, such as '--db-max
 
 To change a setting at once, run 'CONFIG SET NAME VALUE' on any node. **That wins over the configuration on all nodes, also after a restart.**
 'trivet doctor' reports each configured value that is overridden in this way. 'CONFIG SET NAME default' returns to the configuration.
+Quotas, their policies and the limits of queues are overridden one by one, so the configuration still applies to the others.
 
-Settings that decide what a write does, such as quotas, must be the same everywhere, so the configuration of the leader counts for all nodes. During an
+Settings that decide what a write does, such as quotas, must be the same everywhere. A new value of such a setting applies to all nodes once the leader and a majority
+are configured with it, and the log then shows it as 'NAME-flag'. 'trivet doctor' reports nodes that differ. During an
 [upgrade](upgrading.md), only 'maxmemory' and 'queue-limits' of those apply before the cluster has level 6. A backup or a standby takes along
 what CONFIG SET has set, but not the configuration.
 
