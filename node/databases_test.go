@@ -54,11 +54,11 @@ func TestTeamsShareACluster(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if refusal == nil || !strings.Contains(refusal.Error(), "database 1 has reached its quota of 102400 bytes") {
+		if refusal == nil || !strings.Contains(refusal.Error(), "database 1 has no space for this within its quota of 102400 bytes") {
 			t.Errorf("the flood ends with %v", refusal)
 		}
 		info := quiet.Info(ctx, "databases").Val()
-		for _, want := range []string{"maxmemory=102400,policy=noeviction,evicted_keys=0,full=1\r\ndatabase_40:", "policy=allkeys-lrm,evicted_keys=1", "database_63:keys=1,bytes=2"} {
+		for _, want := range []string{"maxmemory=102400,policy=noeviction,evicted_keys=0,full=1,jobs_held=0\r\ndatabase_40:", "policy=allkeys-lrm,evicted_keys=1", "database_63:keys=1,bytes=2"} {
 			if !strings.Contains(info, want) {
 				t.Errorf("INFO lacks %q:\n%s", want, info)
 			}

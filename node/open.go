@@ -180,7 +180,7 @@ func (n *Node) openServices() {
 	n.status = &reporter{
 		cfg: &n.cfg, addresses: n.addresses, stopping: &n.stopping, dir: n.dir, disk: n.disk, links: n.links,
 		replica: n.replica, group: n.group, membership: n.membership, health: n.health, backups: n.backups, users: n.users,
-		auditor: n.auditor, passwords: n.passwords, keyring: n.keyring, external: n.external, firstVoter: n.firstVoter, admission: n.front.Admission(),
+		auditor: n.auditor, passwords: n.passwords, keyring: n.keyring, external: n.external, firstVoter: n.firstVoter, admission: n.front.Admission(), paused: n.front.Paused,
 		fullQueues: fullQueues{state: stateReader{n.replica, n.front, n.catalog, &n.stopping}, log: n.cfg.Log},
 	}
 	n.audited.Replica, n.audited.membership = n.replica, n.membership

@@ -50,6 +50,7 @@ type reporter struct {
 		SharedHosts() []string
 		UnlistedHosts() []string
 	}
+	paused     func() string // see server.Member
 	fullQueues fullQueues
 
 	lastLeader atomic.Pointer[knownLeader]
@@ -81,7 +82,7 @@ func (r *reporter) self() peer.Status {
 			Stranded: r.group.Stranded(r.replica.Applied()), Behind: !r.replica.Current() || lag > health.MaxLag && !r.health.CaughtUp(),
 			SnapshotTime: snapshotTime(r.dir.NewestSnapshot().ID), BackupTime: r.backups.last.Load(),
 			Diverged: found.Diverged, Disputed: found.Disputed, AuditTime: found.Agreed, EvidenceTime: found.Evidence,
-			Damaged: r.dir.StateDamage() != nil, Dropped: dropped, Restored: r.firstVoter.waits(), Configuration: r.cfg.configuration,
+			Damaged: r.dir.StateDamage() != nil, Dropped: dropped, Restored: r.firstVoter.waits(), Configuration: r.cfg.configuration, Paused: r.paused(),
 		},
 		Skipped: r.replica.Skipped(), Applying: r.replica.Applying(), Delayed: r.replica.Delayed(),
 		LastIndex: p.LastIndex, LastTerm: p.LastTerm, Contact: p.Contact, Waits: p.Timeout, Watching: p.Watching,

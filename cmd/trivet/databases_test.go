@@ -58,6 +58,8 @@ func TestJobCommandsOfConfinedUser(t *testing.T) {
 		redis.call('ZADD', 'bull:' .. name .. ':failed', 1, 1)
 	end return 1`
 	send(t, node, []any{"EVAL", fill, 0}, []any{"ACL", "SETUSER", "team", "on", ">pw", "~*", "+@all", "-@dangerous", "db=2"})
+	backup := filepath.Join(t.TempDir(), "all.backup")
+	mustCall(t, "backup", "--output", backup, "--addr", node.Redis)
 	for _, step := range [][2]string{
 		{"queues", "bull:mail"},
 		{"queues --db 3", "No permissions to access database 3"},
@@ -68,6 +70,8 @@ func TestJobCommandsOfConfinedUser(t *testing.T) {
 		{"retry bull:mail 1 --db 2 --yes", "retried 1"},
 		{"pause bull:mail --db 2 --yes", "paused"},
 		{"purge bull:mail --db 2 --yes", "deleted 1"},
+		{"restore " + backup + " --queue bull:mail --db 2 --yes", "added"},
+		{"failures bull:mail --db 2", "timeout"},
 	} {
 		out, err := call(t, append(strings.Fields(step[0]), "--addr", node.Redis, "--user", "team", "--password", "pw")...)
 		if err != nil {

@@ -42,7 +42,7 @@ busy, and some of their jobs fail or are delayed.`,
 	cmd.Flags().StringVar(&cfg.DataDir, "data", "", "data directory (default: a temporary directory, removed on exit)")
 	cmd.Flags().StringVar(&cfg.OnFollower, "on-follower", node.Auto, "how followers handle writes: auto, redirect or forward")
 	cmd.Flags().IntVar(&cfg.BasePort, "base-port", 0, "use the 15 free ports from this one on, the first three for Redis clients (default: the usual ports)")
-	cmd.Flags().BoolVar(&cfg.Jobs, "jobs", false, "keep sample queues busy")
+	cmd.Flags().BoolVar(&cfg.Jobs, "jobs", false, "keep sample queues busy (default false)")
 	completeChoices(cmd, "on-follower", modes...)
 	return cmd
 }

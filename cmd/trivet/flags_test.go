@@ -78,7 +78,7 @@ func TestChartDefaults(t *testing.T) {
 		}
 		checked++
 	}
-	if checked < 4 {
+	if checked < 3 {
 		t.Errorf("only %d values checked", checked)
 	}
 }

@@ -177,3 +177,12 @@ func TestQuotasAreReported(t *testing.T) {
 	leaderShows(t, c, `trivet_database_full{db="0"} 1`)
 	leaderShows(t, c, `trivet_database_evicts{db="3"} 0`)
 }
+
+func TestPauseIsReported(t *testing.T) {
+	t.Parallel()
+	c := cluster.Steady(t, 3)
+	mustDo(t, c, "CLIENT", "PAUSE", "600000", "WRITE")
+	reports(t, c, 0, "writes are paused on n1, n2, n3", "status")
+	mustDo(t, c, "CLIENT", "UNPAUSE")
+	reports(t, c, 0, "!paused", "status")
+}

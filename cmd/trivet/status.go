@@ -61,6 +61,7 @@ started.`,
 			if !usage {
 				noteUsage(cmd.ErrOrStderr(), s.Node.Databases)
 			}
+			notePauses(cmd.ErrOrStderr(), s.Members)
 			noteBusy(cmd.ErrOrStderr(), s.Members)
 			noteReplication(cmd.ErrOrStderr(), &s.Node)
 			if !safeToStop {
@@ -90,6 +91,19 @@ func catchingUp(members []server.Member) error {
 		return fmt.Errorf("catching up with the leader: %s; do not stop another node until then", strings.Join(names, ", "))
 	}
 	return nil
+}
+
+// notePauses names the members whose clients wait. Somebody has asked for that, so it is not a problem.
+func notePauses(out io.Writer, members []server.Member) {
+	var names []string
+	for _, m := range members {
+		if m.Alive && m.Paused != "" {
+			names = append(names, m.Name)
+		}
+	}
+	if names != nil {
+		fmt.Fprintf(out, "writes are paused on %s; unless a cutover is under way, end that with CLIENT UNPAUSE\n", strings.Join(names, ", "))
+	}
 }
 
 // noteBusy names the members that are in a long entry. That passes by itself, so it is not a problem.

@@ -38,7 +38,7 @@ var errorTexts = map[ErrorID]string{
 	"disk-behind":        "MISCONF The disks have no space for this write until the nodes have reclaimed some. Try again, and if it keeps failing, delete data or enlarge the volumes.",
 	"disk-limit":         "ERR command ended without effect: it would write more than … MB, half of the disk space that the nodes can spare; change less data at a time, or enlarge the volumes",
 	"pinned-memory":      "OOM command not allowed when used memory > the pinned limit: keys and other data that cannot move to disk fill half of the smallest node's memory. Drain queues, delete finished jobs, or give the nodes more memory.",
-	"database-full":      "OOM command not allowed when used memory > 'db-maxmemory': database … has reached its quota of … bytes. Drain its queues, delete keys, or raise the quota.",
+	"database-full":      "OOM command not allowed when used memory > 'db-maxmemory': database … has no space for this within its quota of … bytes. Drain its queues, delete results or finished jobs, or raise the quota.",
 	"database-too-small": "OOM command or transaction refused: it would add … bytes to database …, whose db-maxmemory is … bytes",
 	"link-databases":     "ERR the primary uses database …, and this cluster has …: run CONFIG SET databases …, and follow the primary again",
 	"queue-full":         "QUEUEFULL the queue … would exceed its limit of …, so this command or transaction has had no effect. Wait for its workers, or change the limit with \"trivet limit\"",

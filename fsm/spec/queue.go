@@ -17,7 +17,7 @@ var queueRows = []Row{
 		Summary:    "Show a recognized queue's counts and rates over the last hour, as sampled by this node, in JSON."},
 	{Name: "QUEUE|LIST", Arity: -2, Flags: Local | NoScript | Alias, Feature: level.QueueTools, Group: Queue, Since: "8.8.0",
 		Categories: []string{"@read"},
-		Usage:      "[CURSOR cursor] [COUNT count] [SEARCH text] [DB db] [NAME name] [LIKE name] [FIND name]",
+		Usage:      "[CURSOR cursor] [COUNT count] [SEARCH text] [DB db] [NAME name] [LIKE name] [FIND name] [WITHBYTES]",
 		Summary:    "List the recognized queues for trivet's own tools. The reply is empty while the node is still finding them."},
 	{Name: "QUEUE|ADD", Arity: -4, Flags: Write | DenyOOM | Fast | Alias, Feature: level.Leases, Memory: Builds, Role: AddsJob, Propagation: Rewritten, Keys: Keys{2, 2, 1}, Uses: []KeyUse{inserts}, Group: Queue, Since: "7.2.0",
 		Categories: []string{"@list"},

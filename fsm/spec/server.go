@@ -130,7 +130,7 @@ var serverRows = []Row{
 		Summary: "Inspect this node's log of slow commands."},
 	{Name: "SLOWLOG|GET", Arity: -2, Flags: forHelp | Admin, Group: Server, Since: "2.2.12",
 		Tips:    Nondeterministic | AllNodes,
-		Usage:   "[count]",
+		Usage:   "[count [ALLNODES]]",
 		Summary: "Show the most recent slow commands on this node."},
 	{Name: "SLOWLOG|HELP", Arity: 2, Flags: forHelp, Group: Server, Since: "6.2.0",
 		Summary: "Show the subcommands."},

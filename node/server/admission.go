@@ -21,11 +21,16 @@ func (s *Server) newAdmission() *admission.Controller {
 		Backend: s.opts.Backend, Settings: s.settings.Load, Log: s.log,
 		Hold:       func() fsm.Hold { return s.opts.Hold() },
 		NearlyFull: func() bool { return s.opts.NearlyFull != nil && s.opts.NearlyFull() },
-		Paused: func() bool {
-			actions, _ := s.conns.Pause.Left()
-			return actions != "none"
-		},
+		Paused:     func() bool { return s.Paused() != "" },
 	})
+}
+
+// Paused returns what CLIENT PAUSE holds back: "write", "all", or "" for nothing.
+func (s *Server) Paused() string {
+	if actions, _ := s.conns.Pause.Left(); actions != "none" {
+		return actions
+	}
+	return ""
 }
 
 // Admission returns the part of the server that decides who may add to a full cluster.

@@ -53,11 +53,11 @@ func differingSettings(members []Member) (found []Problem) {
 		}
 		var lists []string
 		for _, camp := range camps {
-			lists = append(lists, strings.Join(camp, " and "))
+			lists = append(lists, "("+strings.Join(camp, ", ")+")")
 		}
 		if slices.Sort(lists); len(lists) > 1 {
-			found = append(found, Problem{CheckSettings, false, fmt.Sprintf("the configuration of %s differs between %s", name, strings.Join(lists, ", and ")),
-				"give all nodes the same value, and restart those that have changed; a new value applies only once the leader and a majority have it"})
+			found = append(found, Problem{CheckSettings, false, fmt.Sprintf("the configuration of %s differs between %s", name, strings.Join(lists, " and ")),
+				"give all nodes the same, and restart those that have changed; a new value applies once the leader and a majority have it, and CONFIG GET " + name + " shows the present one"})
 		}
 	}
 	return found

@@ -39,13 +39,13 @@ func (d *Database) problems() []Problem {
 			"delete results or unwanted jobs there, " + raise}}
 	case d.Full:
 		return []Problem{{CheckProducers, true, fmt.Sprintf("database %d has reached its quota, so its producers are slowed or refused", d.DB),
-			"drain its queues, delete keys, " + raise}}
+			"drain its queues, delete results or finished jobs, " + raise}}
 	case d.MaxBytes == 0 && d.Evicts():
 		return []Problem{{CheckDatabases, false, fmt.Sprintf("database %d has the policy %s but no quota, so it evicts nothing", d.DB, d.Policy),
 			fmt.Sprintf(`give it one with CONFIG SET db-maxmemory "+ %d=SIZE"`, d.DB)}}
 	case d.MaxBytes > 0 && !d.Evicts() && float64(d.Bytes) >= nearQuota*float64(d.MaxBytes):
 		return []Problem{{CheckDatabases, false, fmt.Sprintf("database %d uses %d %% of its quota", d.DB, 100*d.Bytes/d.MaxBytes),
-			"drain its queues, delete keys, " + raise}}
+			"drain its queues, delete results or finished jobs, " + raise}}
 	}
 	return nil
 }

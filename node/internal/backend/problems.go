@@ -63,12 +63,8 @@ func (s *ClusterStatus) Diagnose() (found []Problem) {
 	}
 	found = append(found, differingSettings(s.Members)...)
 	for _, name := range s.Node.Overridden {
-		back := fsm.Unset
-		if name == fsm.WorkerUsers {
-			back = `""`
-		}
 		found = append(found, Problem{CheckSettings, false, fmt.Sprintf("CONFIG SET has overridden the %s in the configuration of %s, also after restarts", name, s.Node.Name),
-			fmt.Sprintf("see the value with CONFIG GET %s, and copy it into the configuration if it is to stay; then run CONFIG SET %[1]s %s", name, back)})
+			fmt.Sprintf("see the value with CONFIG GET %s, and copy it into the configuration if it is to stay; then run CONFIG SET %[1]s %s", name, undoing(name))})
 	}
 	if s.Node.JobsHeld {
 		found = append(found, Problem{CheckWorkers, true, "workers get no more jobs, because there is no space for their results and subtasks",
@@ -113,6 +109,19 @@ func (s *ClusterStatus) Diagnose() (found []Problem) {
 			"that is fine for a trial, but in production give each node its own machine; in the Helm chart, set podAntiAffinityPreset=hard"})
 	}
 	return found
+}
+
+// undoing returns the value of CONFIG SET that returns a setting to the configuration.
+func undoing(setting string) string {
+	switch setting {
+	case fsm.WorkerUsers:
+		return `""`
+	case fsm.DatabaseMemory, fsm.DatabasePolicy:
+		return `"+ DB=" for each database that differs`
+	case fsm.QueueLimits:
+		return `"+ QUEUE=" for each queue that differs`
+	}
+	return fsm.Unset
 }
 
 // mergeHosts merges a list of each member.

@@ -22,6 +22,7 @@ type Member struct {
 	Ports
 	Version       string        `json:"version"`
 	Machine       string        `json:"machine,omitempty"` // that it runs on; "" if it does not say
+	Paused        string        `json:"paused,omitempty"`  // what CLIENT PAUSE holds back there: write or all
 	Configuration Configuration `json:"configuration,omitempty"`
 	// Level is the cluster's level in the node's state, NewestLevel the highest one that
 	// its version knows; see fsm.NewestLevel.

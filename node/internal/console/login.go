@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"strings"
 	"sync"
 	"time"
 )
@@ -104,8 +105,13 @@ func (l *logins) find(token string) *login {
 func (c *Console) setCookie(w http.ResponseWriter, r *http.Request, token string, age time.Duration) {
 	http.SetCookie(w, &http.Cookie{
 		Name: c.cookieName(), Value: token, Path: "/", MaxAge: int(age.Seconds()),
-		HttpOnly: true, SameSite: http.SameSiteStrictMode, Secure: r.TLS != nil,
+		HttpOnly: true, SameSite: http.SameSiteStrictMode, Secure: overHTTPS(r),
 	})
+}
+
+// overHTTPS reports whether the browser uses HTTPS, also if a proxy has ended that.
+func overHTTPS(r *http.Request) bool {
+	return r.TLS != nil || strings.HasPrefix(r.Header.Get("Origin"), "https://")
 }
 
 func (c *Console) cookieName() string { return "trivet-" + c.opts.Name }

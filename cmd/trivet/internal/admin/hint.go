@@ -26,7 +26,7 @@ var (
 	}
 	plainHint = hint{
 		regexp.MustCompile(`(?s)` + input.NoNode + `.*(EOF|connection reset|\\x15\\x03)`),
-		"If the node uses TLS, add --tls. Otherwise check that this is its Redis port, not the peer port.",
+		"If the node uses TLS, add --tls. Otherwise check that this is its Redis port, not the peer port, and that it has not reached maxclients. On its machine, --addr DATA/trivet.sock works even then.",
 	}
 )
 

@@ -44,7 +44,7 @@ func (r *Restore) CheckCluster(ctx context.Context) error {
 		return err
 	}
 	defer s.Close()
-	found, objection, err := s.inspect(ctx, &queues.Queue{}, nil)
+	found, objection, err := s.inspect(ctx, &queues.Queue{DB: r.DB}, nil)
 	if found.isRedis() {
 		return fmt.Errorf("%v: name a trivet with --addr", found)
 	}

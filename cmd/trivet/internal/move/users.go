@@ -244,7 +244,7 @@ func (c *Cutover) planSettings(ctx context.Context) error {
 		c.plan.warn("%v has %s %q. Set it at %v if your applications use keyspace notifications.", c.from, events, old, c.to)
 	}
 	if policy := c.from.fields["maxmemory_policy"]; c.to.trivet && policy != "" && policy != "noeviction" && c.from.fields.number("maxmemory") > 0 {
-		c.plan.warn("%v evicts keys (%s). trivet only evicts keys that expire, and only after CONFIG SET maxmemory-policy volatile-ttl.", c.from, policy)
+		c.plan.warn("%v evicts keys (%s). trivet evicts none unless you give a database a db-maxmemory and a db-maxmemory-policy.", c.from, policy)
 	}
 	return nil
 }

@@ -23,7 +23,7 @@ var (
 	number = regexp.MustCompile(`^-?[0-9.]*$`)
 
 	settingTexts = strings.Fields(`appendfsync appendonly client-output-buffer-limit db-maxmemory db-maxmemory-policy maxmemory-policy notify-keyspace-events protected-mode`)
-	statusTexts  = strings.Fields(`addr check classic cluster configuration http id ignored_primary leader_id leader_redis machine overridden_settings peer policy previous_id primary
+	statusTexts  = strings.Fields(`addr check classic cluster configuration http id ignored_primary leader_id leader_redis machine overridden_settings paused peer policy previous_id primary
 		redis redis_plain redis_tls refused role sentinel_plain sentinel_tls state strangers version`)
 	// nodeNames are the objects of the status whose name is a node's.
 	nodeNames = []string{"node", "members"}

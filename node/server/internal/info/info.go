@@ -226,7 +226,8 @@ func writeKeyspace(r *report) {
 func writeDatabases(r *report) {
 	for _, d := range r.status.Databases {
 		r.line(fmt.Sprintf("database_%d", d.DB),
-			fmt.Sprintf("keys=%d,bytes=%d,maxmemory=%d,policy=%s,evicted_keys=%d,full=%d", d.Keys, d.Bytes, d.MaxBytes, d.Policy, d.EvictedKeys, truth(d.Full)))
+			fmt.Sprintf("keys=%d,bytes=%d,maxmemory=%d,policy=%s,evicted_keys=%d,full=%d,jobs_held=%d",
+				d.Keys, d.Bytes, d.MaxBytes, d.Policy, d.EvictedKeys, truth(d.Full), truth(d.JobsHeld)))
 	}
 }
 
