@@ -68,6 +68,7 @@ func TestSettings(t *testing.T) {
 	rejects(t, map[string]string{
 		"settings: {max-memroy: 1gb}":                                          "max-memroy",
 		"settings: {password: secret}":                                         "password",
+		"settings: {db-maxmemory-policy: 2=allkeys-lru}":                       "'/settings/db-maxmemory-policy'",
 		"settings: {timeout: 1.5}":                                             "'/settings/timeout'",
 		"settings: {worker-users: [a, b]}":                                     "'/settings/worker-users'",
 		"settings: {sentinel-name: on}":                                        "settings.sentinel-name: YAML has read the value as true",
@@ -96,8 +97,9 @@ func TestSchemaKnowsSettings(t *testing.T) {
 			continue
 		}
 		want = append(want, name)
-		got := at(t, nodePod(t, objects(t, mustRender(t, "settings: {"+name+": x}"))), "containers", 0, "args", 1)
-		if got != flag+"=x" || !strings.Contains(flags, " "+flag+" ") {
+		value := cmp.Or(map[string]string{"maxmemory-policy": "volatile-ttl", "db-maxmemory-policy": "2=allkeys-lrm"}[name], "x")
+		got := at(t, nodePod(t, objects(t, mustRender(t, "settings: {"+name+": "+value+"}"))), "containers", 0, "args", 1)
+		if got != flag+"="+value || !strings.Contains(flags, " "+flag+" ") {
 			t.Errorf("%s is passed as %s, want %s of docs/cli-reference.md", name, got, flag)
 		}
 	}

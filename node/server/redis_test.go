@@ -197,8 +197,6 @@ config
 config foo
 config set foo 1
 config set foo 1 databases 2
-config set databases 16
-config set databases 1 foo 2
 config set maxmemory abc
 config set maxmemory -1
 config set maxmemory 1zb

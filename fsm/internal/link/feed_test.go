@@ -315,7 +315,7 @@ func TestFollowerAcceptsWhatOtherVersionsDo(t *testing.T) {
 func TestFollowerStopsAtWhatItCannotApply(t *testing.T) {
 	for commands, want := range map[string]string{
 		"JSON.SET doc $ 1": `"JSON.SET" "doc": trivet has no such write`,
-		"SELECT 16":        `"SELECT" "16": DB index is out of range`,
+		"SELECT 16":        `"SELECT" "16": the primary uses database 16, and this cluster has 16`,
 		"MULTI; SET b 1; SETBIT big 4000000000 1; EXEC": `"SETBIT" "big"`,
 		"MULTI; SET b 1":                           "ends within",
 		"ACL SETUSER default off":                  "no such write",
