@@ -1,9 +1,11 @@
 package node
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 )
 
 // TestClientsEverywhere asks one node for what clients of all do: who is there, who listens,
@@ -98,6 +100,34 @@ func TestScriptsCounted(t *testing.T) {
 				text, err := m.client().Info(ctx, "commandstats").Result()
 				return err == nil && strings.Contains(text, want)
 			})
+		}
+	})
+}
+
+// Monitoring asks often, and would push the cause of an incident out of the slow log.
+func TestSilentMemberMakesNoCommandSlow(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		c := startCluster(t, 3, nil)
+		c.settled()
+		ctx := t.Context()
+		leader := c.leaderOf(c.members...)
+		asked := leader.client()
+		if err := asked.Do(ctx, "SLOWLOG", "RESET").Err(); err != nil {
+			t.Fatal(err)
+		}
+		c.isolate(c.members[(slices.Index(c.members, leader)+1)%3])
+		began := time.Now()
+		for _, command := range [][]any{{"INFO", "clients"}, {"CLIENT", "LIST"}, {"CLIENT", "LIST", "STEADY"}} {
+			if err := asked.Do(ctx, command...).Err(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if took := time.Since(began); took < 100*time.Millisecond {
+			t.Fatalf("nothing waited for the silent member: %v", took)
+		}
+		if slow, err := asked.SlowLogGet(ctx, 10).Result(); err != nil || len(slow) > 0 {
+			t.Errorf("slow: %v, %v", slow, err)
 		}
 	})
 }

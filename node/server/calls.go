@@ -48,7 +48,7 @@ func (s *session) countCalls(r *command.Row, took time.Duration, n uint64) {
 //
 // The time is that from reading the command to its reply, so that of a write includes its
 // way through the log. What a client waited for on purpose, as in BRPOP or WAIT, does not
-// count.
+// count, and neither does asking the other members about their clients.
 func (s *session) logSlow(r *command.Row, took time.Duration, args [][]byte) {
 	if s.srv.latency.Ran(r, took) {
 		s.srv.latency.AddSlow(&s.Conn, r, took, args, 0)

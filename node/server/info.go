@@ -9,7 +9,7 @@ import (
 
 var infoCode = code{
 	"INFO": afterWrites(func(s *session, args [][]byte) resp.Value {
-		return s.srv.info.Info(s.srv.ctx, args, s.Port, s.grants.Databases(), s.insists())
+		return s.srv.info.Info(s.srv.ctx, args, &s.Conn, s.grants.Databases(), s.insists())
 	}),
 }
 

@@ -171,7 +171,7 @@ func (s *session) refuse(r *command.Row, fail resp.Value) error {
 // in the order in which it sent them.
 func (s *session) dispatch(r *command.Row, args [][]byte, typed []bool) error {
 	s.ComeIn()
-	s.call.kept, s.call.waited, s.memory.Waited = nil, 0, 0
+	s.call.kept, s.call.waited, s.memory.Waited, s.Asked = nil, 0, 0, 0
 	args, err := s.holdBack(r, args)
 	if err != nil {
 		return err
@@ -277,7 +277,7 @@ func (s *session) finish(r *command.Row, args [][]byte, start time.Time, v resp.
 	if s.call.kept != nil { // the session has read on, over args
 		args = s.call.kept
 	}
-	took := time.Since(start) - s.call.waited - s.memory.Waited
+	took := time.Since(start) - s.call.waited - s.memory.Waited - s.Asked
 	s.observe(r, took, v)
 	s.logSlow(r, took, args)
 	if v.Kind != noReply.Kind {

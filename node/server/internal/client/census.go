@@ -50,10 +50,7 @@ func listOf(digests map[uint64]bool) resp.Value {
 	return list
 }
 
-// otherCounts returns the OwnCounts of the other members, and how many of them are silent.
-func (r *Registry) otherCounts() (answers []resp.Value, silent int) {
-	return r.elsewhere(r.Ctx, [][]byte{[]byte(AskCounts)})
-}
+var askCounts = [][]byte{[]byte(AskCounts)}
 
 // unpausedIn counts the answers to AskCounts that say that their node is not paused.
 func unpausedIn(answers []resp.Value) (n int) {
@@ -107,9 +104,9 @@ type Census struct {
 const activeTime = 512 * time.Millisecond
 
 // Census counts the clients for INFO. It asks the other members for theirs.
-func (r *Registry) Census() Census {
+func (r *Registry) Census(asker *Conn) Census {
 	own := r.OwnCounts()
-	others, silent := r.otherCounts()
+	others, silent := asker.elsewhere(askCounts)
 	answers := append([]resp.Value{own}, others...)
 	all := Sum(answers)
 	n := Census{

@@ -43,6 +43,7 @@ type Conn struct {
 	Blocked atomic.Pointer[Wait] // nil while the client does not wait
 	Silent  atomic.Int64         // since when the session waits for a client that holds memory, in Unix nanoseconds; else 0
 	Urgent  atomic.Bool          // the client must read in time, even if nobody waits for memory
+	Asked   time.Duration        // how long the current command has waited for other members' answers
 
 	all      *Registry
 	mu       sync.Mutex           // guards Who

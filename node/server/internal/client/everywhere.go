@@ -24,9 +24,15 @@ func Everywhere(run Func, merge func(replies []resp.Value) resp.Value) Func {
 		if c.Proxy || own.IsError() {
 			return own
 		}
-		others, _ := c.all.elsewhere(c.Ctx, args)
+		others, _ := c.elsewhere(args)
 		return merge(append([]resp.Value{own}, others...))
 	}
+}
+
+// elsewhere asks the other members on behalf of the client, and notes how long that took.
+func (c *Conn) elsewhere(args [][]byte) (replies []resp.Value, silent int) {
+	defer func(began time.Time) { c.Asked += time.Since(began) }(time.Now())
+	return c.all.elsewhere(c.Ctx, args)
 }
 
 // elsewhere returns the replies of the other members to a command. It leaves out errors,

@@ -176,7 +176,7 @@ func clientPause(c *Conn, args [][]byte) resp.Value {
 	c.all.Pause.begin(time.Now().Add(min(time.Duration(timeout), time.Duration(Forever.Milliseconds()))*time.Millisecond), all)
 	c.all.recallWaiters()
 	go c.all.Pause.watch(c.all.Ctx, func() bool {
-		others, silent := c.all.otherCounts()
+		others, silent := c.all.elsewhere(c.all.Ctx, askCounts)
 		return silent == 0 && len(others) > 0 && unpausedIn(others) == len(others)
 	})
 	return resp.OK

@@ -15,7 +15,7 @@ func listSteady(c *Conn, args [][]byte) resp.Value {
 	if c.Proxy {
 		return resp.List(resp.Int(steady.Milliseconds()), lists[0])
 	}
-	others, _ := c.all.elsewhere(c.Ctx, args)
+	others, _ := c.elsewhere(args)
 	for _, answer := range others {
 		if len(answer.Elems) == 2 {
 			steady = min(steady, time.Duration(answer.Elems[0].Int)*time.Millisecond)

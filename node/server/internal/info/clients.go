@@ -1,7 +1,7 @@
 package info
 
 func writeClients(r *report) {
-	c := r.Clients.Census()
+	c := r.Clients.Census(r.asker)
 	r.line("connected_clients", c.Connected)
 	r.line("cluster_connections", truth(r.Redirect)*2*r.status.Peers) // Redis Cluster has one each way
 	r.line("maxclients", r.MaxClients())

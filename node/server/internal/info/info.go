@@ -48,7 +48,7 @@ type report struct {
 	*Reporter
 	ctx    context.Context
 	status backend.Status
-	port   client.Port // of the client that asks
+	asker  *client.Conn
 	leads  bool
 	text   []byte
 }
@@ -63,14 +63,14 @@ func (r *report) line(name string, value any) {
 }
 
 // Info answers INFO, and leaves out the databases that are not shown. With claimLead the node describes itself as the primary even if it follows.
-func (s *Reporter) Info(ctx context.Context, args [][]byte, port client.Port, shown acl.Databases, claimLead bool) resp.Value {
+func (s *Reporter) Info(ctx context.Context, args [][]byte, asker *client.Conn, shown acl.Databases, claimLead bool) resp.Value {
 	wanted := map[string]bool{}
 	for _, arg := range args[1:] {
 		wanted[strings.ToLower(string(arg))] = true
 	}
 	all := wanted["all"] || wanted["everything"]
 	usual := len(args) == 1 || wanted["default"]
-	r := &report{Reporter: s, ctx: ctx, port: port, status: s.Backend.Status(), leads: s.Backend.Leads() || claimLead, text: make([]byte, 0, usualSize)}
+	r := &report{Reporter: s, ctx: ctx, asker: asker, status: s.Backend.Status(), leads: s.Backend.Leads() || claimLead, text: make([]byte, 0, usualSize)}
 	r.status.Databases = slices.DeleteFunc(r.status.Databases, func(d backend.Database) bool { return !shown.Has(d.DB) })
 	for _, sec := range sections {
 		if !all && !wanted[sec.name] && (sec.extra || !usual) {

@@ -14,7 +14,7 @@ func writeReplication(r *report) {
 		r.line("role", "master")
 		writeFollowers(r)
 	} else {
-		host, port := backend.SplitAddr(r.status.LeaderRedisFor(r.port.RedisTLS))
+		host, port := backend.SplitAddr(r.status.LeaderRedisFor(r.asker.Port.RedisTLS))
 		link := "up"
 		if r.status.LeaderID == "" {
 			link = "down"
@@ -52,10 +52,10 @@ func lastIO(milliseconds int64) int64 {
 // writeFollowers lists the members that answer the leader, as Redis lists connected
 // replicas. Offsets may be half a second old.
 func writeFollowers(r *report) {
-	followers := slices.DeleteFunc(r.Backend.Replicas(), func(m backend.Member) bool { return m.RedisFor(r.port.RedisTLS) == "" })
+	followers := slices.DeleteFunc(r.Backend.Replicas(), func(m backend.Member) bool { return m.RedisFor(r.asker.Port.RedisTLS) == "" })
 	r.line("connected_slaves", len(followers))
 	for i, m := range followers {
-		host, port := backend.SplitAddr(m.RedisFor(r.port.RedisTLS))
+		host, port := backend.SplitAddr(m.RedisFor(r.asker.Port.RedisTLS))
 		r.line(fmt.Sprintf("slave%d", i), fmt.Sprintf("ip=%s,port=%d,state=online,offset=%d,lag=0", host, port, m.Applied))
 	}
 	r.line("master_failover_state", "no-failover")

@@ -37,7 +37,7 @@ func writeServer(r *report) {
 	r.line("process_id", os.Getpid())
 	r.line("process_supervised", "no")
 	r.line("run_id", r.RunID)
-	r.line("tcp_port", backend.PortOf(cmp.Or(r.port.Addr, r.RedisAddr)))
+	r.line("tcp_port", backend.PortOf(cmp.Or(r.asker.Port.Addr, r.RedisAddr)))
 	r.line("classic_port", backend.PortOf(r.ClassicAddr))
 	r.line("server_time_usec", time.Now().UnixMicro())
 	r.line("uptime_in_seconds", up)
