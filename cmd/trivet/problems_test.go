@@ -183,6 +183,7 @@ func TestPauseIsReported(t *testing.T) {
 	c := cluster.Steady(t, 3)
 	mustDo(t, c, "CLIENT", "PAUSE", "600000", "WRITE")
 	reports(t, c, 0, "writes are paused on n1, n2, n3", "status")
+	reports(t, c, 0, "writes are paused on n1, n2, n3", "doctor")
 	mustDo(t, c, "CLIENT", "UNPAUSE")
 	reports(t, c, 0, "!paused", "status")
 }

@@ -95,14 +95,8 @@ func catchingUp(members []server.Member) error {
 
 // notePauses names the members whose clients wait. Somebody has asked for that, so it is not a problem.
 func notePauses(out io.Writer, members []server.Member) {
-	var names []string
-	for _, m := range members {
-		if m.Alive && m.Paused != "" {
-			names = append(names, m.Name)
-		}
-	}
-	if names != nil {
-		fmt.Fprintf(out, "writes are paused on %s; unless a cutover is under way, end that with CLIENT UNPAUSE\n", strings.Join(names, ", "))
+	if pause, paused := admin.Pause(members); paused {
+		fmt.Fprintf(out, "%s; %s\n", pause.What, pause.Advice)
 	}
 }
 

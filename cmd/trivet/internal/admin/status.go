@@ -50,6 +50,21 @@ func Diagnose(s server.ClusterStatus) []server.Problem {
 	return s.Diagnose()
 }
 
+// Pause describes on which members CLIENT PAUSE holds back writes, if on any.
+func Pause(members []server.Member) (pause server.Problem, paused bool) {
+	var names []string
+	for _, m := range members {
+		if m.Alive && m.Paused != "" {
+			names = append(names, m.Name)
+		}
+	}
+	return server.Problem{
+		Check:  "pause",
+		What:   "writes are paused on " + strings.Join(names, ", "),
+		Advice: "unless a cutover is under way, end that with CLIENT UNPAUSE",
+	}, names != nil
+}
+
 // NodeProblems returns the problems that make it unsafe to stop a node.
 func NodeProblems(s server.ClusterStatus) error {
 	if s.Node.Removed {

@@ -55,7 +55,11 @@ func checkCluster(s server.ClusterStatus) []Finding {
 
 // checkProblems returns a finding for each problem that the node has diagnosed, and for the main checks that have none.
 func checkProblems(s server.ClusterStatus) (found []Finding) {
-	for _, p := range admin.Diagnose(s) {
+	problems := slices.Clone(admin.Diagnose(s))
+	if pause, paused := admin.Pause(s.Members); paused {
+		problems = append(problems, pause)
+	}
+	for _, p := range problems {
 		f := Finding{"cluster", p.Check, Warning, p.What, p.Advice}
 		if p.Failure {
 			f.State = Wrong
