@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { after, afterEach, before, test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
-import { act, button, client, closePages, control, env, inspect, launch, nodes, open, run, scriptErrors, see, submitLogin, visit } from './driver.mjs'
+import { act, button, client, closePages, control, env, inspect, launch, nodes, open, run, said, scriptErrors, see, submitLogin, visit } from './driver.mjs'
 
 let browser
 before(async () => { browser = await launch() })
@@ -68,6 +68,31 @@ test('a pause shows on a node that has restarted since', async () => {
   } finally {
     await run(['CLIENT', 'UNPAUSE'])
   }
+})
+
+test('the pages of queues show a pause, and that Stop cannot take back what waits', async () => {
+  await run(['RPUSH', 'held', 'a', 'b'])
+  const page = await visit('/#/queues')
+  await page.getByRole('link', { name: 'held' }).click()
+  await button('Delete all', page).click()
+  await button('Delete 2 jobs', page).waitFor()
+  await run(['CLIENT', 'PAUSE', '600000', 'WRITE'])
+  try {
+    await button('Delete 2 jobs', page).click()
+    await button('Stop', page).click()
+    await said(page, 'will still be changed')
+    await see('Writes are paused', await visit('/#/queues'))
+  } finally {
+    await run(['CLIENT', 'UNPAUSE'])
+  }
+  await said(page, 'Deleted 2 jobs.')
+})
+
+test('the Databases view of a node without a quorum shows its age', async () => {
+  const page = await visit('/#/databases')
+  await see('Database 0', page)
+  await control('kill', 'n2', 'n3')
+  await age(page).waitFor()
 })
 
 test('the console of a frozen node stops saying that all is well', async () => {

@@ -231,3 +231,17 @@ test('"Skip to content" stays in the view', async () => {
 test('a broken link gives a message', async () => {
   for (const link of ['keys/0/50%', 'queues/abc%', 'keys/x', 'keys/4/*/heavy?from=x', 'nowhere']) await see('The link is broken', await visit(`/#/${link}`))
 })
+
+test('a name with brackets is found, beside the keys that match it as a pattern', async () => {
+  await run(['SELECT', '4'], ['SET', 'cell[1]', 'x'], ['SET', 'cell1', 'y'])
+  const page = await visit(`/#/keys/4/${encodeURIComponent('cell[1]')}`)
+  for (const name of ['cell[1]', 'cell1']) await page.getByRole('link', { name, exact: true }).waitFor()
+})
+
+test('the list of users has their databases', async () => {
+  await run(['ACL', 'SETUSER', 'confined', 'db=2,3'])
+  const page = await visit('/#/users')
+  const databases = user => page.getByRole('table', { name: 'Users' }).getByRole('row').filter({ hasText: user }).locator('[data-head=Databases]').textContent()
+  assert.equal(await databases('confined'), 'db=2,3')
+  assert.equal(await databases('default'), 'alldbs')
+})

@@ -199,3 +199,11 @@ test('the filter finds a queue in trouble on any page, with its words in any ord
     await found.waitFor()
   }
 })
+
+test('the question about one job names it, and the list can be filtered for failures', async () => {
+  await bullFailures('bull:named', [['first'], ['second']])
+  const page = await visit('/#/queues?filter=named+failed')
+  await page.getByRole('link', { name: 'bull:named' }).click()
+  await button('Delete: job 1', page).click()
+  await see('The job is "job 1".', dialog(page))
+})
