@@ -1,7 +1,8 @@
 import { h } from '../dom.js'
+import { refusals, run, sound } from '../api.js'
 import { bytes, count } from '../format.js'
 import { gauge } from '../gauge.js'
-import { readDatabases } from '../info.js'
+import { firstDatabase, readDatabases } from '../info.js'
 import { address } from '../route.js'
 import { table } from '../table.js'
 
@@ -28,7 +29,14 @@ const columns = [
   },
 ]
 
+/** INFO answers even on a node that is cut off. A read does not, and so the page marks old figures. */
+async function load() {
+  const { refused } = await refusals({ refused: ['DBSIZE'] })
+  if (!refused) sound((await run([['DBSIZE']], await firstDatabase()))[0])
+  return readDatabases()
+}
+
 /** @param {Database[]} all */
 const render = all => table('Databases', columns, all, { key: d => `${d.db}`, empty: 'None of your databases has keys or a quota.' })
 
-export default { title: 'Databases', every: 5000, needs: ['INFO'], load: readDatabases, render }
+export default { title: 'Databases', every: 5000, needs: ['INFO'], load, render }

@@ -5,7 +5,7 @@ import { table } from '../table.js'
 import { sentence, span } from '../format.js'
 
 /** @import { Word } from '../binary.js' */
-/** @typedef {{name: Word, flags?: string[], commands?: Word, keys?: Word, channels?: Word}} User Only the name may be known. */
+/** @typedef {{name: Word, flags?: string[], commands?: Word, keys?: Word, channels?: Word, databases?: Word}} User Only the name may be known. */
 /** @typedef {Record<'age-seconds' | 'reason' | 'count' | 'entry-id', string> & Record<'username' | 'object' | 'client-info', Word>} Denial */
 
 async function load() {
@@ -27,6 +27,7 @@ const render = ({ users, hidden, log }) => [
   table('Users', [
     { head: 'User', cell: u => printable(u.name) },
     { head: 'State', cell: u => u.flags ? state(u.flags) : '–' },
+    { head: 'Databases', cell: u => u.flags ? rules(u.databases ?? 'alldbs') : '–' },
     { head: 'Commands', cell: u => rules(u.commands) },
     { head: 'Keys', cell: u => rules(u.keys) },
     { head: 'Channels', cell: u => rules(u.channels) },

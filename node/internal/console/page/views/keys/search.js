@@ -62,7 +62,12 @@ export class KeySearch {
   /** @param {AbortSignal} signal */
   async #scan(signal) {
     const match = parseEscapes(this.pattern)
-    if (!/[*?[\\]/.test(this.pattern) && await this.#lookUp(match, signal)) return
+    const whole = !/[*?[\\]/.test(this.pattern)
+    if (!this.scanned && (whole || /[[\\]/.test(this.pattern))) { // a name such as a[1] does not match itself
+      const allowed = await this.#lookUp(match, signal)
+      this.#ended = allowed && whole
+      if (this.#ended) return
+    }
     const step = await fit(scanCount, async count => {
       const [reply] = await run([['SCAN', this.#cursor, 'MATCH', match, 'COUNT', count]], this.db, signal)
       return { count, reply: /** @type {[string, Word[]]} */ (sound(reply)) }
@@ -73,11 +78,7 @@ export class KeySearch {
     this.#cursor = cursor
     this.#ended = cursor === '0'
     this.scanned += step.count
-    for (const key of keys) {
-      const id = JSON.stringify(key)
-      if (!this.#seen.has(id)) this.#found.push(key)
-      this.#seen.add(id)
-    }
+    for (const key of keys) this.#add(key)
     this.#found.sort((a, b) => printable(a) < printable(b) ? -1 : 1)
   }
 
@@ -90,9 +91,15 @@ export class KeySearch {
     const [type] = await run([['TYPE', key]], this.db, signal)
     signal.throwIfAborted()
     if (type.error) return false
-    if (type !== 'none') this.#found.push(key)
-    this.#ended = true
+    if (type !== 'none') this.#add(key)
     return true
+  }
+
+  /** @param {Word} key */
+  #add(key) {
+    const id = JSON.stringify(key)
+    if (!this.#seen.has(id)) this.#found.push(key)
+    this.#seen.add(id)
   }
 
   /**

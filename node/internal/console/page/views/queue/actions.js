@@ -1,6 +1,7 @@
 // The dialogs of job actions. The node counts the jobs first, and after the user has confirmed
 // that count it touches no others.
 
+import { say } from '../../action.js'
 import { count, plural } from '../../format.js'
 import { makePlan, runPlan } from './api.js'
 
@@ -38,12 +39,12 @@ const targetField = { label: 'Destination queue', name: 'to', spellcheck: 'false
  * @param {Queue} queue
  * @param {Request & Selection} request
  * @param {() => void} changed Called when jobs may have changed.
- * @param {{limited?: boolean, shared?: boolean, edit?: unknown, error?: string}} [options] `limited` asks how many of the jobs to take.
+ * @param {{limited?: boolean, shared?: boolean, edit?: unknown, error?: string, job?: string}} [options] `limited` asks how many of the jobs to take.
  *   `shared` is for jobs of other queues, which Sidekiq keeps together with this one's. `edit` is data to change first.
- *   `error` is the text of the request's group.
+ *   `error` is the text of the request's group. `job` is the title of its only job.
  * @returns {Action}
  */
-export function jobAction(queue, request, changed, { limited = false, shared = false, edit, error } = {}) {
+export function jobAction(queue, request, changed, { limited = false, shared = false, edit, error, job } = {}) {
   /** @type {Record<string, string>} */
   const where = shared ? { name: `${queue.namespace ?? ''}*`, library: queue.library, db: `${queue.db}` } : { id: queue.id }
   const title = `${edit === undefined ? label(request.action, 'jobs') : 'Edit a job'} in ${queue.name}`
@@ -60,6 +61,7 @@ export function jobAction(queue, request, changed, { limited = false, shared = f
       const plan = await makePlan(where, { ...request, ...defaults(request), to, data, limit: limit ? Number(limit) : undefined }, signal)
       if ('all' in request && request.search) plan.warning = `These have "${request.search}" in their ID, name, error, data or result. ${plan.warning ?? ''}`
       if ('all' in request && request.group) plan.warning = `These have ${error ? `the error "${error}"` : 'the selected error'}. ${plan.warning ?? ''}`
+      if (job && plan.count) plan.warning = `The job is "${job}". ${plan.warning ?? ''}`
       if (!plan.count) return { title, text: `There are no such jobs. ${plan.warning ?? ''}`.trim() }
       const reasons = Object.keys(plan.refused ?? {})
       return feasible(plan) ? confirmJobs(request.action, plan, changed) : { title, text: `This is not possible for any of these jobs: ${reasons.join('; ')}.` }
@@ -97,6 +99,8 @@ function confirmJobs(action, plan, changed) {
     warnings: [plan.warning ?? '', missing ? `${count(missing)} of the selected jobs left this state, and will be skipped.` : ''].filter(Boolean),
     danger: action === 'delete', stoppable: true,
     run: async (_, { signal, report }) => {
+      const stopping = () => say('Stopping. The jobs that the node has already been sent will still be changed.')
+      signal.addEventListener('abort', stopping)
       try {
         for (;;) {
           const progress = await runPlan(plan) // not aborted, so that the totals are right
@@ -104,6 +108,7 @@ function confirmJobs(action, plan, changed) {
           report(`${wording[action].done} ${count(progress.done)} of ${plural(plan.count, 'job')}…`)
         }
       } finally {
+        signal.removeEventListener('abort', stopping)
         changed()
       }
     },

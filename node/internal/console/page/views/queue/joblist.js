@@ -189,9 +189,9 @@ export class JobList {
       h('details', { 'data-key': `${this.#generation}`, ontoggle: (/** @type {Event & {target: HTMLDetailsElement}} */ event) => this.#toggle(job, event.target.open) },
         jobSummary(job, state), open && [jobDetails(open.job ?? job, open.problem), h('p', {}, h('a', { href: jobLink(queue, job.id || job.ref) }, 'Link to this job'), ' ',
           open.job?.editable && button('Edit and retry', queue.denied,
-            jobAction(queue, { action: 'retry', state, refs: [job.ref] }, this.#changed, { shared, edit: job.data }), { class: 'small' }))]),
+            jobAction(queue, { action: 'retry', state, refs: [job.ref] }, this.#changed, { shared, edit: job.data, job: title }), { class: 'small' }))]),
       h('div', { class: 'buttons' }, actions.map(action => button(label(action), queue.denied || job.refused?.[action],
-        jobAction(queue, { action, state, refs: [job.ref] }, this.#changed, { shared }),
+        jobAction(queue, { action, state, refs: [job.ref] }, this.#changed, { shared, job: title }),
         { class: 'small', 'aria-label': `${label(action)}: ${title}` }))),
     ]
   }

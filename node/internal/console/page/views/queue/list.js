@@ -40,7 +40,7 @@ export async function loadList() {
  * @param {string} cursor
  */
 async function search(db, cursor) {
-  const query = { count: pageSize, db, search: filterWords().filter(word => !flagWords.has(word)).join(' ') }
+  const query = { count: pageSize, db, search: filterWords().filter(word => !flagWords.has(word) && word !== 'failed').join(' ') }
   const listing = await listQueues({ ...query, cursor })
   while (listing.next && listing.queues.length < maxSearched && listing.queues.filter(matches).length < pageSize) {
     const more = await listQueues({ ...query, cursor: listing.next })
@@ -84,7 +84,7 @@ function urgency(q) {
 
 /** @param {Queue} q */
 function matches(q) {
-  const text = [q.name, q.library, ...flags(q)].join(' ').toLowerCase()
+  const text = [q.name, q.library, ...flags(q), q.failed ? 'failed' : ''].join(' ').toLowerCase()
   return filterWords().every(word => text.includes(word))
 }
 
@@ -115,12 +115,12 @@ export function renderList({ queues, next, cut }) {
   const none = next ? 'No queues on this page match. Next searches on.' : 'No queues match.'
   const options = {
     key: (/** @type {Queue} */ q) => q.id,
-    empty: queues.length || paged ? none : 'No queues yet. A queue appears here once a library adds a job to it.',
+    empty: queues.length || paged ? none : 'No queues yet. A queue appears here once a library adds a job to it, if you may read its keys.',
   }
   return [
     h('form', { class: 'filter', role: 'search', 'data-key': 'filter', onsubmit: (/** @type {Event} */ event) => event.preventDefault() },
       h('label', {}, 'Filter', h('input', {
-        type: 'search', placeholder: 'name, library, paused, no workers, at limit', value: param('filter'), spellcheck: 'false', autocapitalize: 'none',
+        type: 'search', placeholder: 'name, library, failed, paused, no workers, at limit', value: param('filter'), spellcheck: 'false', autocapitalize: 'none',
         oninput: (/** @type {Event & {target: HTMLInputElement}} */ event) => setFilter(event.target.value),
       })),
       h('p', { class: 'dim' }, shown.length < queues.length && `${count(shown.length)} of `, plural(queues.length, 'queue'),
