@@ -54,13 +54,24 @@ func TestJobCommandsOfConfinedUser(t *testing.T) {
 	const fill = `for db, name in pairs({[0] = 'secret', [2] = 'mail', [3] = 'secret'}) do
 		redis.call('SELECT', db)
 		redis.call('HSET', 'bull:' .. name .. ':meta', 'version', 'bullmq:6.7.0')
-		redis.call('HSET', 'bull:' .. name .. ':1', 'name', 'send', 'failedReason', 'timeout')
+		redis.call('HSET', 'bull:' .. name .. ':1', 'name', 'send', 'timestamp', 1, 'failedReason', 'timeout')
 		redis.call('ZADD', 'bull:' .. name .. ':failed', 1, 1)
 	end return 1`
 	send(t, node, []any{"EVAL", fill, 0}, []any{"ACL", "SETUSER", "team", "on", ">pw", "~*", "+@all", "-@dangerous", "db=2"})
 	backup := filepath.Join(t.TempDir(), "all.backup")
 	mustCall(t, "backup", "--output", backup, "--addr", node.Redis)
-	for _, step := range [][2]string{
+	restore := "restore " + backup + " --queue bull:mail --db 2 --yes"
+	step := func(command, want string) {
+		t.Helper()
+		out, err := call(t, append(strings.Fields(command), "--addr", node.Redis, "--user", "team", "--password", "pw")...)
+		if err != nil {
+			out += err.Error()
+		}
+		if !strings.Contains(out, want) || strings.Contains(out, "secret") {
+			t.Errorf("%s: want %q in:\n%s", command, want, out)
+		}
+	}
+	for _, s := range [][2]string{
 		{"queues", "bull:mail"},
 		{"queues --db 3", "No permissions to access database 3"},
 		{"peek bull:mail", "No permissions to access database 0; did you mean bull:mail with --db 2?"},
@@ -70,15 +81,11 @@ func TestJobCommandsOfConfinedUser(t *testing.T) {
 		{"retry bull:mail 1 --db 2 --yes", "retried 1"},
 		{"pause bull:mail --db 2 --yes", "paused"},
 		{"purge bull:mail --db 2 --yes", "deleted 1"},
-		{"restore " + backup + " --queue bull:mail --db 2 --yes", "added"},
-		{"failures bull:mail --db 2", "timeout"},
+		{restore, "may not run RESTORE on the key bull:mail:1"},
 	} {
-		out, err := call(t, append(strings.Fields(step[0]), "--addr", node.Redis, "--user", "team", "--password", "pw")...)
-		if err != nil {
-			out += err.Error()
-		}
-		if !strings.Contains(out, step[1]) || strings.Contains(out, "secret") {
-			t.Errorf("%s: want %q in:\n%s", step[0], step[1], out)
-		}
+		step(s[0], s[1])
 	}
+	send(t, node, []any{"ACL", "SETUSER", "team", "+restore"})
+	step(restore, "1 failed added")
+	step("failures bull:mail --db 2", "timeout")
 }

@@ -278,7 +278,7 @@ func (r *restoring) addPart(open func() (backup.Data, error)) error {
 	if !r.given("match") {
 		r.part.Match = "*"
 	}
-	part := jobs.Restore{Client: &r.client, Out: r.cmd.OutOrStdout(), DryRun: r.options().DryRun}
+	part := jobs.Restore{Restore: r.part, Client: &r.client, Out: r.cmd.OutOrStdout(), DryRun: r.options().DryRun}
 	if !r.yes {
 		part.Ask = func(question string) bool { return confirmed(r.cmd, question) }
 	}

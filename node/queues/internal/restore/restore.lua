@@ -17,6 +17,18 @@ local function command()
   return unpack(ARGV, at - words + 1, at)
 end
 
+-- Returns the command's error, if it has one.
+local function write(...)
+  local result = redis.pcall(...)
+  if type(result) ~= 'table' or not result.err then
+    return nil
+  elseif not redis.acl_check_cmd(...) then
+    local name, key = ...
+    return redis.error_reply('NOPERM this user may not run ' .. name .. ' on the key ' .. key)
+  end
+  return result
+end
+
 local done, reply, failure = {}, {length}, nil
 while at < #ARGV and not failure do
   local id, guards, commands, refusal = word(), tonumber(word()), tonumber(word()), nil
@@ -30,8 +42,7 @@ while at < #ARGV and not failure do
     if refusal or failure then
       command()
     else
-      local result = redis.pcall(command())
-      failure = type(result) == 'table' and result.err and result
+      failure = write(command())
     end
   end
   if not refusal and not failure then
