@@ -50,7 +50,8 @@ func TestRemovedNode(t *testing.T) {
 		}
 		removed.stop()
 		removed.start()
-		until(t, "the removed node is a voter again", func() bool { return removed.status.self().Voter })
+		// Its log may end before its removal, and so still call it a voter.
+		until(t, "the removed node is a voter again", func() bool { return removed.membership.Joined() && removed.status.self().Voter })
 		removed.must("SET", "k", "v")
 	})
 }

@@ -115,7 +115,7 @@ func keySpecIndexes(args resp.Value) (indexes []int64) {
 
 // otherUsage lists rows whose usage is not that of Redis, by the reason.
 var otherUsage = map[string]string{
-	"trivet takes less, more, or says it shorter": "CLIENT|KILL CLIENT|LIST DEBUG LOLWUT REPLCONF",
+	"trivet takes less, more, or says it shorter": "CLIENT|KILL CLIENT|LIST DEBUG LOLWUT REPLCONF SLOWLOG|GET",
 	"its options are grouped differently":         "XADD",
 }
 

@@ -140,7 +140,10 @@ func TestTransferByDefault(t *testing.T) {
 	write := func(want int64) {
 		t.Helper()
 		for name, w := range writers {
-			if got, err := w.Incr(ctx, name).Result(); err != nil || got != want {
+			got, err := w.Incr(ctx, name).Result()
+			// At +switch-master go-redis closes its connections to the old leader, even under a command, and sends that again.
+			resent := name == "sentinel" && want > 1 && got == want+1
+			if err != nil || got != want && !resent {
 				t.Errorf("%s: %d, %v, want %d", name, got, err, want)
 			}
 		}
