@@ -20,8 +20,9 @@ func describeDatabases(r *replica.Replica) (all []backend.Database) {
 		usage[u.DB] = u
 	}
 	for db := range fsm.Databases {
-		if sum.Settings.Quota(db) != nil || sum.Settings.PolicyOf(db) != fsm.NoEviction {
-			usage[db] = usage[db]
+		_, used := usage[db]
+		if !used && (sum.Settings.Quota(db) != nil || sum.Settings.PolicyOf(db) != fsm.NoEviction) {
+			usage[db] = fsm.DatabaseUsage{DB: db}
 		}
 	}
 	for _, db := range slices.Sorted(maps.Keys(usage)) {
