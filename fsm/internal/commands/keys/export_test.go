@@ -1,3 +1,0 @@
-package keys
-
-var ErrMergeTTL = errMergeTTL

@@ -1,3 +1,0 @@
-package simpledb
-
-var ErrUnhandled = errUnhandled

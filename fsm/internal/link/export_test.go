@@ -1,3 +1,0 @@
-package link
-
-var ReadCommand = readCommand

@@ -1,3 +1,0 @@
-package script
-
-var ErrLibrariesFull = errLibrariesFull

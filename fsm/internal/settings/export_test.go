@@ -1,5 +1,0 @@
-package settings
-
-var ErrDropped = errDropped
-
-var NewSettings = newSettings
