@@ -57,11 +57,11 @@ func (s *Stream) Group(name []byte) *Group { return s.Groups.Get(Name(name)) }
 
 // EditGroup returns a group to be changed, or nil; it is good until one is added or
 // removed. What changes a group takes its stream, too, which counts the bytes.
-func (s *Stream) EditGroup(name Name) *Group { return s.Groups.edit(name, s.epoch) }
+func (s *Stream) EditGroup(name Name) *Group { return editor(&s.Groups, s.epoch).edit(name) }
 
 // AddGroup adds a group without consumers, which has a new name.
 func (s *Stream) AddGroup(name Name, g Group) {
-	s.Groups.put(name, g, s.epoch)
+	editor(&s.Groups, s.epoch).put(name, g)
 	s.inGroups += g.bytes(name)
 }
 
@@ -69,7 +69,7 @@ func (s *Stream) AddGroup(name Name, g Group) {
 // cost.
 func (s *Stream) RemoveGroup(name Name) {
 	s.inGroups -= s.Groups.Get(name).bytes(name)
-	s.Groups.remove(name, s.epoch)
+	editor(&s.Groups, s.epoch).remove(name)
 }
 
 // bytes estimates the memory that a group of a name takes.
@@ -80,12 +80,12 @@ func (g *Group) bytes(name Name) int {
 // EditConsumer returns a consumer to be changed, good until one is added or removed. It
 // makes one that was seen now where there is none.
 func (g *Group) EditConsumer(s *Stream, name Name, now int64) (c *Consumer, made bool) {
-	if c = g.Consumers.edit(name, s.epoch); c != nil {
+	if c = editor(&g.Consumers, s.epoch).edit(name); c != nil {
 		return c, false
 	}
-	g.Consumers.put(name, Consumer{Seen: now, Active: -1}, s.epoch)
+	editor(&g.Consumers, s.epoch).put(name, Consumer{Seen: now, Active: -1})
 	s.inGroups += Overhead
-	return g.Consumers.edit(name, s.epoch), true
+	return editor(&g.Consumers, s.epoch).edit(name), true
 }
 
 // RemoveConsumer removes a consumer, and returns how many entries it had pending.
@@ -99,7 +99,7 @@ func (g *Group) RemoveConsumer(s *Stream, name Name) int {
 	})
 	n := c.Pending.n
 	s.inGroups -= (1 + 2*n) * Overhead
-	g.Consumers.remove(name, s.epoch)
+	editor(&g.Consumers, s.epoch).remove(name)
 	return n
 }
 
@@ -112,7 +112,8 @@ func (g *Group) Assign(s *Stream, id StreamID, d Delivery) {
 		if old != nil {
 			g.detach(s, id, old)
 		}
-		g.Consumers.edit(d.To, s.epoch).Pending.put(id, struct{}{}, s.epoch)
+		c := editor(&g.Consumers, s.epoch).edit(d.To)
+		editor(&c.Pending, s.epoch).put(id, struct{}{})
 	}
 	if g.Pending.put(id, d, s.epoch) {
 		s.inGroups += 2 * Overhead
@@ -341,7 +342,7 @@ func (g *Group) decode(d *Decoder, s *Stream) {
 
 // checkGroups is the part of Check for groups.
 func (s *Stream) checkGroups() error {
-	err := s.Groups.check(s.epoch)
+	err := editor(&s.Groups, s.epoch).check()
 	sum := 0
 	s.Groups.Each("", func(name Name, g *Group) bool {
 		sum += g.bytes(name)
@@ -367,10 +368,10 @@ func (g *Group) check(epoch uint64) error {
 	if err := g.Pending.check(epoch); err != nil {
 		return err
 	}
-	if err := g.Consumers.check(epoch); err != nil {
+	if err := editor(&g.Consumers, epoch).check(); err != nil {
 		return err
 	}
-	if err := g.Released.check(epoch); err != nil {
+	if err := editor(&g.Released, epoch).check(); err != nil {
 		return err
 	}
 	n := g.Released.n
@@ -386,7 +387,7 @@ func (g *Group) check(epoch uint64) error {
 	}
 	g.Consumers.Each("", func(name Name, c *Consumer) bool {
 		n += c.Pending.n
-		if err = c.Pending.check(epoch); err != nil {
+		if err = editor(&c.Pending, epoch).check(); err != nil {
 			return false
 		}
 		c.Pending.Each(StreamID{}, func(id StreamID, _ *struct{}) bool {

@@ -14,7 +14,7 @@ func (x Index[V]) Clone() Index[V] {
 }
 
 // Put sets the value of a name.
-func (x *Index[V]) Put(name Name, v V) { x.put(name, v, x.epoch) }
+func (x *Index[V]) Put(name Name, v V) { editor(&x.Tree, x.epoch).put(name, v) }
 
 // Remove deletes a name, if it is there.
-func (x *Index[V]) Remove(name Name) { x.remove(name, x.epoch) }
+func (x *Index[V]) Remove(name Name) { editor(&x.Tree, x.epoch).remove(name) }

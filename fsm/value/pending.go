@@ -39,7 +39,7 @@ func deliveredAt(id StreamID, d *Delivery) delivered {
 // It is 0 as long as their IDs ascend.
 func (p *PendingList) NextOrder(id StreamID, at int64) uint32 {
 	same := deliveredAt(id, &Delivery{At: at}).at
-	switch last, ok := p.oldest.before(delivered{at: same + 1}); {
+	switch last, ok := keyBefore(p.oldest.root, delivered{at: same + 1}); {
 	case !ok || last.at != same:
 		return 0
 	case id.Less(last.id):
@@ -51,12 +51,12 @@ func (p *PendingList) NextOrder(id StreamID, at int64) uint32 {
 
 func (p *PendingList) put(id StreamID, d Delivery, epoch uint64) bool {
 	if old := p.Get(id); old != nil {
-		p.oldest.remove(deliveredAt(id, old), epoch)
+		editor(&p.oldest, epoch).remove(deliveredAt(id, old))
 	}
 	if !d.skipped {
-		p.oldest.put(deliveredAt(id, &d), struct{}{}, epoch)
+		editor(&p.oldest, epoch).put(deliveredAt(id, &d), struct{}{})
 	}
-	return p.Tree.put(id, d, epoch)
+	return editor(&p.Tree, epoch).put(id, d)
 }
 
 // Skip says whether Oldest leaves out a pending entry. Deleted entries stay pending, and would
@@ -69,9 +69,9 @@ func (g *Group) Skip(s *Stream, id StreamID, skip bool) {
 
 func (p *PendingList) remove(id StreamID, epoch uint64) bool {
 	if old := p.Get(id); old != nil {
-		p.oldest.remove(deliveredAt(id, old), epoch)
+		editor(&p.oldest, epoch).remove(deliveredAt(id, old))
 	}
-	return p.Tree.remove(id, epoch)
+	return editor(&p.Tree, epoch).remove(id)
 }
 
 // Oldest calls f with the entries that were released, and then with those that were delivered
@@ -95,8 +95,8 @@ func (p *PendingList) check(epoch uint64) error {
 	if n+skipped != p.n || n != p.oldest.n {
 		return fmt.Errorf("of %d entries that are pending, %d are among %d by time", p.n, n, p.oldest.n)
 	}
-	if err := p.oldest.check(epoch); err != nil {
+	if err := editor(&p.oldest, epoch).check(); err != nil {
 		return err
 	}
-	return p.Tree.check(epoch)
+	return editor(&p.Tree, epoch).check()
 }

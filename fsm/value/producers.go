@@ -200,28 +200,28 @@ func (p *Producers) next(by Name, entry StreamID) sending {
 }
 
 func (p *Producers) put(m sending, id Name, since int64, epoch uint64) {
-	from := p.all.edit(m.by, epoch)
+	from := editor(&p.all, epoch).edit(m.by)
 	if from == nil {
-		p.all.put(m.by, producer{name: m.by}, epoch)
+		editor(&p.all, epoch).put(m.by, producer{name: m.by})
 		p.bytes += Overhead + len(m.by)
-		from = p.all.edit(m.by, epoch)
+		from = editor(&p.all, epoch).edit(m.by)
 	}
-	from.entries.put(id, m.arrival, epoch)
-	from.ids.put(m.arrival, id, epoch)
-	p.sent.put(sending{from.name, m.arrival}, since, epoch)
+	editor(&from.entries, epoch).put(id, m.arrival)
+	editor(&from.ids, epoch).put(m.arrival, id)
+	editor(&p.sent, epoch).put(sending{from.name, m.arrival}, since)
 	p.bytes += 2*Overhead + len(id)
 }
 
 // drop forgets a message, and its producer with the last one.
 func (p *Producers) drop(m sending, epoch uint64) {
-	p.sent.remove(m, epoch)
-	from := p.all.edit(m.by, epoch)
+	editor(&p.sent, epoch).remove(m)
+	from := editor(&p.all, epoch).edit(m.by)
 	id := *from.ids.Get(m.arrival)
-	from.ids.remove(m.arrival, epoch)
-	from.entries.remove(id, epoch)
+	editor(&from.ids, epoch).remove(m.arrival)
+	editor(&from.entries, epoch).remove(id)
 	p.bytes -= 2*Overhead + len(id)
 	if from.ids.n == 0 {
-		p.all.remove(m.by, epoch)
+		editor(&p.all, epoch).remove(m.by)
 		p.bytes -= Overhead + len(m.by)
 	}
 }
@@ -300,10 +300,10 @@ func (p *Producers) knows(by, id Name) bool {
 
 // check reports an invariant that does not hold: each message is in all three trees.
 func (p *Producers) check(epoch uint64) error {
-	if err := p.all.check(epoch); err != nil {
+	if err := editor(&p.all, epoch).check(); err != nil {
 		return err
 	}
-	if err := p.sent.check(epoch); err != nil {
+	if err := editor(&p.sent, epoch).check(); err != nil {
 		return err
 	}
 	n, bytes := 0, 0

@@ -67,7 +67,7 @@ func (g *Group) Release(s *Stream, id StreamID, count int64) {
 }
 
 func (g *Group) release(s *Stream, id StreamID, d Delivery) {
-	g.Released.put(d.Turn, id, s.epoch)
+	editor(&g.Released, s.epoch).put(d.Turn, id)
 	if g.Pending.put(id, d, s.epoch) {
 		s.inGroups += 2 * Overhead
 	}
@@ -76,10 +76,11 @@ func (g *Group) release(s *Stream, id StreamID, d Delivery) {
 // detach takes a pending entry from its consumer, or from the released ones.
 func (g *Group) detach(s *Stream, id StreamID, d *Delivery) {
 	if d.Turn > 0 {
-		g.Released.remove(d.Turn, s.epoch)
+		editor(&g.Released, s.epoch).remove(d.Turn)
 		return
 	}
-	g.Consumers.edit(d.To, s.epoch).Pending.remove(id, s.epoch)
+	c := editor(&g.Consumers, s.epoch).edit(d.To)
+	editor(&c.Pending, s.epoch).remove(id)
 }
 
 // Idle returns how many milliseconds ago an entry was delivered. One that was released is free for

@@ -21,7 +21,7 @@ func TestTreeIsAMap(t *testing.T) {
 	var views []frozen
 	same := func(tree *Tree[StreamID, int], model map[StreamID]int, from StreamID) {
 		t.Helper()
-		if err := tree.check(epoch); err != nil {
+		if err := editor(tree, epoch).check(); err != nil {
 			t.Fatal(err)
 		}
 		want := slices.SortedFunc(maps.Keys(model), func(a, b StreamID) int {
@@ -57,18 +57,18 @@ func TestTreeIsAMap(t *testing.T) {
 			_, there := model[next]
 			switch v := g.IntN(100); {
 			case round%4 >= 2:
-				if tree.remove(next, epoch) != there {
+				if editor(&tree, epoch).remove(next) != there {
 					t.Fatalf("removed %v", next)
 				}
 				delete(model, next)
 			case g.IntN(4) == 0:
-				if p := tree.edit(next, epoch); (p != nil) != there {
+				if p := editor(&tree, epoch).edit(next); (p != nil) != there {
 					t.Fatalf("found %v", next)
 				} else if there {
 					*p, model[next] = v, v
 				}
 			default:
-				if tree.put(next, v, epoch) == there {
+				if editor(&tree, epoch).put(next, v) == there {
 					t.Fatalf("put %v, which is there: %v", next, there)
 				}
 				model[next] = v
@@ -88,12 +88,12 @@ func TestTreeIsAMap(t *testing.T) {
 		}
 	}
 	for id := range maps.Clone(model) {
-		tree.remove(id, epoch)
+		editor(&tree, epoch).remove(id)
 	}
 	if tree.root != nil || tree.n != 0 {
 		t.Error("an empty tree has nodes")
 	}
-	if _, _, ok := tree.Seek(StreamID{}); ok || tree.Get(StreamID{}) != nil || tree.edit(StreamID{}, epoch) != nil {
+	if _, _, ok := tree.Seek(StreamID{}); ok || tree.Get(StreamID{}) != nil || editor(&tree, epoch).edit(StreamID{}) != nil {
 		t.Error("an empty tree has something")
 	}
 }

@@ -279,7 +279,7 @@ func (t *trie[V]) check(shift int) error {
 		if shift != 0 || t.kids != nil || t.entries != nil || t.n < minNode || t.crowd.order.len() != t.n || t.crowd.byKey.n != t.n {
 			return fmt.Errorf("a crowd of %d entries has %d", t.n, t.crowd.byKey.n)
 		}
-		return t.crowd.byKey.check(t.epoch)
+		return editor(&t.crowd.byKey, t.epoch).check()
 	}
 	if t.kids == nil {
 		if t.n != len(t.entries) || t.n > maxLeaf+1 || t.n > maxLeaf && shift > 0 { // a split may leave one more
@@ -345,17 +345,17 @@ func (c *crowd[V]) put(e Entry[V], epoch uint64, old *Entry[V]) {
 	if e.coldKey() {
 		e = *e.thawed()
 	}
-	if before := c.byKey.edit(Name(e.Key), epoch); before != nil {
+	if before := editor(&c.byKey, epoch).edit(Name(e.Key)); before != nil {
 		before.replace(&e, old)
 		return
 	}
 	c.order.insert(ranked{member: e.Key}, false, epoch)
-	c.byKey.put(Name(e.Key), e, epoch)
+	editor(&c.byKey, epoch).put(Name(e.Key), e)
 }
 
 // remove takes out a key, which must be there.
 func (c *crowd[V]) remove(key string, epoch uint64) {
-	c.byKey.remove(Name(key), epoch)
+	editor(&c.byKey, epoch).remove(Name(key))
 	c.order.remove(ranked{member: key}, epoch)
 }
 
