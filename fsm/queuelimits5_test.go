@@ -1,4 +1,4 @@
-package level5_test
+package fsm_test
 
 import (
 	"fmt"
@@ -10,14 +10,14 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 )
 
-func machine(t *testing.T) *fsmtest.Machine {
+func level5Machine(t *testing.T) *fsmtest.Machine {
 	m := fsmtest.New(t)
 	m.State = fsm.NewStateAt(fsm.LevelGuards)
 	return m
 }
 
 // A model counts each queue's jobs. Requests of all forms and senders must be refused exactly when it says so.
-func TestAgainstModel(t *testing.T) {
+func TestLevel5LimitsAgainstModel(t *testing.T) {
 	queues := []struct {
 		limit int
 		keys  []string
@@ -26,7 +26,7 @@ func TestAgainstModel(t *testing.T) {
 		{16, []string{"shop:queue:low"}}, {1e9, []string{"free"}}, {1e9, []string{"bull:free:wait"}}, {1e9, []string{"bull:mail:1:logs"}},
 		{1e9, []string{"queue:celery"}},
 	}
-	m := machine(t).Set(fsm.QueueLimits, "bull:*=20 bull:mail=8 bull:free=0 free=1").Set(fsm.QueueLimits, "+ celery=12 shop:low=16 free=")
+	m := level5Machine(t).Set(fsm.QueueLimits, "bull:*=20 bull:mail=8 bull:free=0 free=1").Set(fsm.QueueLimits, "+ celery=12 shop:low=16 free=")
 	m.Do(0, "HSET", "bull:mail:1", "data", "{}")
 	m.Do(0, "SADD", "shop:queues", "low")
 	random, counts, refusals := rand.New(rand.NewPCG(1, 2)), make([]int, len(queues)), 0
@@ -76,7 +76,7 @@ func TestAgainstModel(t *testing.T) {
 }
 
 func TestPatternTellsQueuesFromCompanions(t *testing.T) {
-	m := machine(t).Set(fsm.QueueLimits, "*=2")
+	m := level5Machine(t).Set(fsm.QueueLimits, "*=2")
 	m.Do(0, "INCR", "bull:mail:id")
 	m.Do(0, "RPUSH", "app_queues:mail", "job")
 	limited := map[string]bool{"bull:mail:events": false, "bull:mail:active": false, "app_queues:mail:notify": false}
@@ -96,7 +96,7 @@ func TestPrioritiesAddUpUnderAnySeparator(t *testing.T) {
 	for _, separator := range []string{":", "::", "-", "_", "__", ".", "|"} {
 		for _, prefix := range []string{"", "shop:", "{shop}"} {
 			for _, rule := range []string{"*", prefix + "mail"} {
-				m, queue := machine(t).Set(fsm.QueueLimits, rule+"=2"), prefix+"mail"
+				m, queue := level5Machine(t).Set(fsm.QueueLimits, rule+"=2"), prefix+"mail"
 				m.Do(0, "SADD", prefix+"_kombu.binding.mail", "mail"+separator+separator+"mail")
 				for i, key := range []string{queue + "/1", queue, queue + separator + "3", queue + separator + "9", queue} {
 					if v := m.Do(0, "LPUSH", key, "job"); v.IsError() != (i > 2) {
@@ -117,7 +117,7 @@ func TestBytesIncludeData(t *testing.T) {
 		"redis.call('RPUSH', 'rq:queue:q', ARGV[1]) redis.call('HSET', 'rq:job:' .. ARGV[1], 'data', ARGV[2])",
 		"redis.call('HSET', 'dramatiq:q.msgs', ARGV[1], ARGV[2]) redis.call('RPUSH', 'dramatiq:q', ARGV[1])",
 	} {
-		m, random, bytes := machine(t).Set(fsm.QueueLimits, "q=0/2m"), rand.New(rand.NewPCG(1, 2)), 0
+		m, random, bytes := level5Machine(t).Set(fsm.QueueLimits, "q=0/2m"), rand.New(rand.NewPCG(1, 2)), 0
 		for i := range 1000 {
 			data := strings.Repeat("j", 5000+random.IntN(10_000))
 			if m.Do(0, "EVAL", script, "0", fmt.Sprint(i), data).IsError() {

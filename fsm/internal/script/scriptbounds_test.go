@@ -10,7 +10,6 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 	"github.com/trivetdb/trivet/fsm/internal/lua"
-	"github.com/trivetdb/trivet/fsm/internal/script"
 	"github.com/trivetdb/trivet/fsm/internal/script/cache"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/test/transcript"
@@ -238,7 +237,7 @@ func TestLibrariesAreBounded(t *testing.T) {
 		v := m.DoSub(1, "FUNCTION|LOAD", library(i, 100_000))
 		if !v.IsError() {
 			loaded++
-		} else if v.Str != script.ErrLibrariesFull.Str {
+		} else if v.Str != spec.ErrorID("libraries-full").Reply().Str {
 			t.Fatalf("got %v", v)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 )
 
 func TestParseSetting(t *testing.T) {
+	const notDropped = "argument must be 'return' or 'drop', and then key:PATTERN or user:NAME for each exception"
 	for _, c := range []struct{ name, text, want string }{
 		{"maxmemory", "100mb", "104857600"},
 		{"maxmemory", "100M", "100000000"},
@@ -61,9 +62,9 @@ func TestParseSetting(t *testing.T) {
 		{"acllog-max-len", "1001", "argument must be between 0 and 1000 inclusive"},
 		{"maxmemory-clients", "-1", "argument must be a memory value"},
 		{"maxmemory-clients", "10000000000gb", "argument must be between 0 and 9223372036854775807 inclusive"},
-		{"undelivered-pops", "", settings.ErrDropped.Error()},
-		{"undelivered-pops", "return keys:*", settings.ErrDropped.Error()},
-		{"undelivered-pops", "yes", settings.ErrDropped.Error()},
+		{"undelivered-pops", "", notDropped},
+		{"undelivered-pops", "return keys:*", notDropped},
+		{"undelivered-pops", "yes", notDropped},
 		{"protected-mode", "maybe", "argument must be 'yes' or 'no'"},
 		{"client-output-buffer-limit", "foo 0 0 0", "Invalid client class specified in buffer limit configuration."},
 	} {
@@ -133,7 +134,7 @@ func TestReturns(t *testing.T) {
 		{"drop key:mail:*", "joe", "jobs", false},
 		{"drop key:mail:*", "joe", "mail:1", true},
 	} {
-		s := settings.NewSettings(map[string]string{"undelivered-pops": c.text})
+		s := settings.With(new(settings.Settings), fsmtest.Bulks("undelivered-pops", c.text))
 		if got := s.Returns(c.user, fsmtest.Bulks("other", c.key)); got != c.want {
 			t.Errorf("%q, user %s, key %s: %v", c.text, c.user, c.key, got)
 		}

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm"
-	"github.com/trivetdb/trivet/fsm/internal/commands/keys"
 	"github.com/trivetdb/trivet/fsm/internal/commands/payload"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
@@ -186,7 +185,7 @@ func TestRestoreMerge(t *testing.T) {
 	}{
 		{old, []string{"s", "0", state, "MERGE"}, errs.Syntax},
 		{m, []string{"s", "0", state, "MERGE", "REPLACE"}, errs.Syntax},
-		{m, []string{"s", "5", state, "MERGE"}, keys.ErrMergeTTL},
+		{m, []string{"s", "5", state, "MERGE"}, spec.ErrorID("merge-ttl").Reply()},
 		{m, []string{"s", "0", m.Do(10, "DUMP", "s").Str, "MERGE"}, spec.ErrorID("merge-payload").Reply()},
 		{m, []string{"s", "0", m.Do(10, "DUMP", "text").Str, "MERGE"}, spec.ErrorID("merge-payload").Reply()},
 		{m, []string{"none", "0", state, "MERGE"}, errs.NoSuchKey},

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/trivetdb/trivet/fsm/internal/commands/simpledb"
 	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
+	"github.com/trivetdb/trivet/resp"
 )
 
 func TestSimpleDB(t *testing.T) {
@@ -59,7 +59,7 @@ func TestSimpleDBFieldsExpire(t *testing.T) {
 func TestSimpleLRangeWithThreeIndexes(t *testing.T) {
 	m := fsmtest.New(t)
 	m.Simple(0, "RPUSH", "q", "a")
-	if got := m.Simple(0, "LRANGE", "q", 0, 1, 2); got != fsmtest.Repr(simpledb.ErrUnhandled) {
+	if got := m.Simple(0, "LRANGE", "q", 0, 1, 2); got != fsmtest.Repr(resp.Err("Unhandled server error")) {
 		t.Errorf("got %s", got)
 	}
 }
