@@ -17,16 +17,15 @@ var blockSeconds = fmt.Sprint(blockTime.Seconds())
 // and not delivered is lost. The work named returned has the default.
 const drops = "return key:*:popped key:*:timed"
 
-// pushOnce is produce for such a queue. It begins once the setting holds. A version without it
-// returns nothing.
-func (j *jobs) pushOnce(c *client, push func(name string) []string) {
+// awaitDrops returns once the setting holds, or the load ends. Workers need it too, because a pop
+// goes by the setting with which it began to wait. A version without the setting returns nothing.
+func awaitDrops(c *client) {
 	for c.next() {
 		v, err := c.do("CONFIG", "GET", "undelivered-pops")
 		if err == nil && len(v.Elems) > 0 {
 			_, err = c.do("CONFIG", "SET", "undelivered-pops", drops)
 		}
 		if err == nil {
-			j.produce(c, push)
 			return
 		}
 	}
@@ -41,8 +40,9 @@ type popped struct {
 func newPopped(l *Load) work { return &popped{newJobs(l), l.prefix + "popped"} }
 
 func (q *popped) run(c *client) {
+	awaitDrops(c)
 	if c.place == 0 {
-		q.pushOnce(c, func(name string) []string { return []string{"LPUSH", q.key, name} })
+		q.produce(c, func(name string) []string { return []string{"LPUSH", q.key, name} })
 		return
 	}
 	for c.next() {
@@ -77,8 +77,9 @@ type timed struct {
 func newTimed(l *Load) work { return &timed{newJobs(l), l.prefix + "timed"} }
 
 func (q *timed) run(c *client) {
+	awaitDrops(c)
 	if c.place == 0 {
-		q.pushOnce(c, func(name string) []string {
+		q.produce(c, func(name string) []string {
 			return []string{"ZADD", q.key, text(q.load.since().Milliseconds() + c.rand.Int64N(1000)), name}
 		})
 		return
