@@ -4,8 +4,8 @@
 # With CI set, a test that lacks something (root, a device, a tool) fails instead of skipping.
 export CI=true
 
-# Building takes longer than testing, because Go compiles the generic containers of fsm/value again in each package
-# that can reach them.
+# Building takes longer than testing, because Go compiles the generic code of fsm/value and go-redis again in each package
+# that can reach it.
 flags=(
 	-vet=off  # .ci/lint runs go vet
 	-trimpath # all checkouts share the build cache, also with the builds of a release
@@ -135,7 +135,7 @@ tested_commit() { git rev-parse HEAD; }
 
 # record_of prints the file that has a step's row once it has passed on this commit, or nothing if files have changed.
 record_of() { # NAME
-	[ -n "$(git status --porcelain 2>&1)" ] || echo "$(git rev-parse --git-path ci)/$(tested_commit)/${0##*/}-$1"
+	[ -n "$(git status --porcelain 2>&1)" ] || echo "$(git rev-parse --git-common-dir)/ci/$(tested_commit)/${0##*/}-$1"
 }
 
 # run_step calls the function step_NAME, and leaves its row of the table in $results.

@@ -43,7 +43,7 @@ func TestClassicSession(t *testing.T) {
 		":2\r\n$1\r\n1\r\n*3\r\n$1\r\n1\r\n$1\r\n2\r\n$-1\r\n:1\r\n:1\r\n")
 }
 
-// TestClassicAtFollower asks a follower that redirects: it sends writes to the
+// TestClassicSessionAtFollower asks a follower that redirects: it sends writes to the
 // leader's classic port and answers reads itself.
 func TestClassicSessionAtFollower(t *testing.T) {
 	leader, _, redirects := roles(t)
