@@ -3,7 +3,6 @@ package link_test
 import (
 	"bytes"
 	"fmt"
-	"io"
 	"math"
 	"slices"
 	"strconv"
@@ -35,18 +34,15 @@ func feeding(t testing.TB) *fsmtest.Machine {
 // effectsOf returns those of the last entry, a line for each command.
 func effectsOf(m *fsmtest.Machine) string {
 	var lines []string
-	effects := m.State.Effects().Bytes
-	for r := resp.NewReader(bytes.NewReader(effects), resp.DefaultLimits); ; {
-		args, err := r.ReadCommand()
-		if err == io.EOF {
-			return strings.Join(lines, "; ")
-		}
-		if err != nil {
-			m.T.Fatalf("effects %q: %v", effects, err)
+	for b := m.State.Effects().Bytes; len(b) > 0; {
+		args, size, err := link.ReadCommand(nil, b)
+		if size == 0 {
+			m.T.Fatalf("effects %q: %v", b, err)
 		}
 		line := string(bytes.Join(args, []byte(" ")))
-		lines = append(lines, strings.NewReplacer("EVAL "+replication.TryScript+" 0", "try", "EVAL "+replication.NoteScript+" 0", "note").Replace(line))
+		lines, b = append(lines, strings.NewReplacer("EVAL "+replication.TryScript+" 0", "try", "EVAL "+replication.NoteScript+" 0", "note").Replace(line)), b[size:]
 	}
+	return strings.Join(lines, "; ")
 }
 
 func TestEffects(t *testing.T) {
