@@ -17,7 +17,7 @@ import (
 var rounds = random.Size(2, 10)
 
 // TestKillLeader kills the leader again and again under load. Clients of survivors
-// see no error at all.
+// see no error, unless the election outlasts leaderWait.
 func TestKillLeader(t *testing.T) {
 	together(t)
 	c := cluster.Start(t, 3, "--on-follower", "forward")

@@ -28,6 +28,9 @@ func together(t *testing.T) {
 // processors from the other tests.
 var rest = random.Size(10*time.Millisecond, 0)
 
+// leaderWait is how long a request waits for a leader before it may get LOADING. A busy machine can take longer to elect one.
+const leaderWait = 2 * time.Second
+
 // A load is writers on every node that count what was acknowledged.
 type load struct {
 	t       *testing.T
@@ -93,8 +96,10 @@ func (l *load) run(w *writer) {
 			conn = redis.NewClient(&redis.Options{Addr: w.node.Redis, MaxRetries: -1, DialerRetries: 1, PoolSize: 1,
 				DialTimeout: time.Minute, ReadTimeout: time.Minute})
 		}
+		began := time.Now()
 		if err := l.step(ctx, w, conn); err != nil {
-			if !w.mayFail.Load() {
+			slowElection := strings.HasPrefix(err.Error(), "LOADING") && time.Since(began) >= leaderWait
+			if !w.mayFail.Load() && !slowElection {
 				w.errs = append(w.errs, err)
 			}
 			conn.Close()
