@@ -22,9 +22,9 @@ func measureBacklogs(ctx context.Context, b *bench, o options, dir string) error
 	if err != nil {
 		return err
 	}
-	env := &backlog.Env{Options: resolved, Rounds: cmp.Or(o.rounds, 5), Time: cmp.Or(o.cell, 5*time.Second), Say: b.say}
+	env := &backlog.Env{Options: resolved, Rounds: cmp.Or(o.rounds, 5), Time: b.cell, Say: b.say}
 	if o.short {
-		env.Rounds, env.Time = b.rounds, b.cell
+		env.Rounds = b.rounds
 	}
 	scenarios, err := env.Scenarios()
 	if err != nil {

@@ -42,7 +42,7 @@ func main() {
 	flag.StringVar(&o.only, "only", "", "measure only what this regular expression matches: cell/SERVER/WORK, growth/NAME, parts/WORK, wide/OPERATION, goal/NAME")
 	flag.BoolVar(&o.short, "short", false, "measure briefly, to see that all works; the figures mean nothing")
 	flag.IntVar(&o.rounds, "rounds", 0, "how often each cell is measured (default: 3; 1 with -short; 6 with -compare; 5 with -backlog)")
-	flag.DurationVar(&o.cell, "time", 0, "for how long a cell is measured in a round (default: 1.5s, and three times that for goal/close; 0.2s with -short; 5s with -backlog)")
+	flag.DurationVar(&o.cell, "time", 0, "for how long a cell is measured in a round (default: 5s; 0.2s with -short)")
 	flag.StringVar(&o.render, "render", "", "write the tables and plots of this results.json into docs, and measure nothing; arguments are the results of repeated runs")
 	flag.StringVar(&o.record, "record", "", "write the requests of the queue libraries into this directory, for test/replay, and measure nothing")
 	flag.BoolVar(&o.compare, "compare", false, "compare two commits, which are the arguments, by benchstat")
@@ -84,7 +84,7 @@ func start(ctx context.Context, o options) error {
 	if b.machine, err = build(ctx, tmp, slices.ContainsFunc(cells(), func(w load.Work) bool { return b.wants("nats", w) })); err != nil {
 		return err
 	}
-	b.env = goal.Env{Machine: b.machine, RabbitMQ: o.backlog.RabbitMQ, Short: b.short, Say: b.say}
+	b.env = goal.Env{Machine: b.machine, RabbitMQ: o.backlog.RabbitMQ, Short: b.short, Rounds: b.rounds, Round: b.cell, Say: b.say}
 	if commit := o.backlog.Before; commit != "" {
 		program, err := buildCommit(ctx, commit, filepath.Join(tmp, "before"))
 		if err != nil {
@@ -100,7 +100,7 @@ func start(ctx context.Context, o options) error {
 
 // defaults sets what was not chosen.
 func (b *bench) defaults(o options) {
-	rounds, cell := 3, 1500*time.Millisecond
+	rounds, cell := 3, report.ShortestRound
 	switch {
 	case o.short:
 		rounds, cell = 1, 200*time.Millisecond

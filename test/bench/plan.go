@@ -51,7 +51,7 @@ func (b *bench) partsSteps() (steps []step) {
 		if !b.only.MatchString("parts/" + w.Name) {
 			continue
 		}
-		d := 4 * b.cell
+		d := b.cell
 		steps = append(steps, step{name: "parts of " + w.Name, takes: 5*time.Second + d, do: func(ctx context.Context) error {
 			p, err := parts.Measure(ctx, b.machine, w, d)
 			if err == nil {

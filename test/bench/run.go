@@ -81,9 +81,6 @@ func (b *bench) fail(what string, err error) {
 	b.run.Failures = append(b.run.Failures, what+": "+first)
 }
 
-// closeTimes is how many times as long the cells of a close race are measured, see report.Close.
-const closeTimes = 3
-
 // roundSteps are the cells. The servers take turns at each, so that figures which are compared are
 // only seconds apart: a shared machine's speed changes within a minute.
 func (b *bench) roundSteps(kinds []peer.Kind) (steps []step) {
@@ -93,14 +90,10 @@ func (b *bench) roundSteps(kinds []peer.Kind) (steps []step) {
 				if !b.wants(k.Name, w) {
 					continue
 				}
-				d := b.cell
-				if report.Close(k.Name, w) && !b.short {
-					d *= closeTimes
-				}
 				steps = append(steps, step{
 					name:  fmt.Sprintf("round %d of %d, %s, %v", round, b.rounds, k.Name, w),
-					takes: d + 2*time.Second,
-					do:    func(ctx context.Context) error { return b.measureCell(ctx, k, round, w, d) },
+					takes: b.cell + 2*time.Second,
+					do:    func(ctx context.Context) error { return b.measureCell(ctx, k, round, w) },
 				})
 			}
 		}
@@ -114,7 +107,7 @@ func (b *bench) wants(name string, w load.Work) bool {
 	if !knows(name, w) || b.short && !usual {
 		return false
 	}
-	return b.only.MatchString(fmt.Sprintf("cell/%s/%v", name, w)) || report.Close(name, w) && b.only.MatchString("goal/close")
+	return b.only.MatchString(fmt.Sprintf("cell/%s/%v", name, w))
 }
 
 // knows reports whether a kind of server has a cell. Targets know what they can
@@ -135,13 +128,13 @@ func knows(name string, w load.Work) bool {
 
 // measureCell measures a work at a new server. One that had done other work would pay for the
 // snapshot or the rewrite which that has made due.
-func (b *bench) measureCell(ctx context.Context, k peer.Kind, round int, w load.Work, d time.Duration) error {
+func (b *bench) measureCell(ctx context.Context, k peer.Kind, round int, w load.Work) error {
 	s, err := k.Start(ctx, b.machine)
 	if err != nil {
 		return err
 	}
 	defer s.Close()
-	sample, err := b.watched(ctx, s, w, d)
+	sample, err := b.watched(ctx, s, w, b.cell)
 	if err != nil {
 		return err
 	}

@@ -3,7 +3,6 @@ package goal
 import (
 	"context"
 	"fmt"
-	"time"
 
 	"github.com/trivetdb/trivet/test/bench/load"
 	"github.com/trivetdb/trivet/test/bench/peer"
@@ -55,14 +54,14 @@ func race(ctx context.Context, e *Env, both [2]contender) (rates [3][]float64, e
 		defer servers[i].Close()
 	}
 	ours, theirs := servers[0], servers[1]
-	for round := range 1 + e.scale(3, 1) {
+	for round := range 1 + e.Rounds {
 		for i, addr := range []string{ours.Addrs[ours.Follower()], ours.Addrs[ours.Lead], theirs.Addrs[theirs.Lead]} {
 			c := both[i/2]
 			b, err := c.broker(ctx, addr, round)
 			if err != nil {
 				return rates, err
 			}
-			rate, err := load.Acknowledged(ctx, b, load.Work{Size: 64, Clients: 50}, time.Duration(e.scale(5000, 200))*time.Millisecond)
+			rate, err := load.Acknowledged(ctx, b, load.Work{Size: 64, Clients: 50}, e.Round)
 			if err != nil {
 				return rates, fmt.Errorf("%s: %w", c.name, err)
 			}

@@ -15,7 +15,7 @@ type phase struct{ micros, rate float64 }
 // backlogCost fills and drains a list again and again with no pause, so that snapshots and rewrites count wherever they fall.
 func backlogCost(ctx context.Context, e *Env) ([]report.Goal, error) {
 	var micros, rates [2][2][]float64 // by phase and server
-	for range e.scale(3, 1) {
+	for range e.Rounds {
 		for server, kind := range []peer.Kind{peer.Defaults, peer.Replicated} {
 			phases, err := fillAndDrain(ctx, e, kind)
 			if err != nil {

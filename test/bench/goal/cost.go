@@ -2,7 +2,6 @@ package goal
 
 import (
 	"context"
-	"time"
 
 	"github.com/trivetdb/trivet/test/bench/load"
 	"github.com/trivetdb/trivet/test/bench/peer"
@@ -24,7 +23,7 @@ func (c cost) of(name string, size, clients, pipeline int) func(context.Context,
 	w := load.Work{Name: name, Size: size, Clients: clients, Pipeline: pipeline}
 	return func(ctx context.Context, e *Env) ([]report.Goal, error) {
 		return c.compare(ctx, e, func(s *peer.Server) (float64, error) {
-			run, err := s.Target.Prepare(ctx, w, time.Duration(e.scale(1500, 200))*time.Millisecond)
+			run, err := s.Target.Prepare(ctx, w, e.Round)
 			if err != nil {
 				return 0, err
 			}
@@ -47,8 +46,12 @@ func (c cost) ofBullMQ(ctx context.Context, e *Env) ([]report.Goal, error) {
 	if err != nil {
 		return nil, err
 	}
+	jobs, err := bullmq.jobsOfRound(ctx, e, dir, "50")
+	if err != nil {
+		return nil, err
+	}
 	return c.compare(ctx, e, func(s *peer.Server) (float64, error) {
-		run, err := bullmq.once(ctx, dir, s, s.Lead, e.scale(10_000, 1000), "50")
+		run, err := bullmq.once(ctx, dir, s, s.Lead, jobs, "50")
 		return run.leader, err
 	})
 }
@@ -61,7 +64,7 @@ func (c cost) compare(ctx context.Context, e *Env, measure costFunc) ([]report.G
 		kinds = append(kinds, e.Before)
 	}
 	costs := make([][]float64, len(kinds))
-	for range e.scale(5, 1) {
+	for range e.Rounds {
 		for i, k := range kinds {
 			s, err := k.Start(ctx, e.Machine)
 			if err != nil {

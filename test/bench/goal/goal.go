@@ -16,9 +16,11 @@ import (
 // An Env is what a run gives to each goal.
 type Env struct {
 	Machine  peer.Machine
-	Before   peer.Kind // an earlier build to compare CPU time with; it has no name if there is none
-	RabbitMQ string    // path of rabbitmq-server
-	Short    bool      // do a little of all
+	Before   peer.Kind     // an earlier build to compare CPU time with; it has no name if there is none
+	RabbitMQ string        // path of rabbitmq-server
+	Short    bool          // do a little of all
+	Rounds   int           // of a comparison
+	Round    time.Duration // for which each side is measured in a round
 	Say      func(format string, args ...any)
 	Busy     time.Duration // of full load on trivet so far in this run
 	Changes  uint64        // of trivet's leader under that load
@@ -41,16 +43,16 @@ type Kind struct {
 
 // Kinds are all, in the order of a run.
 var Kinds = []Kind{
-	{"cost-bullmq", 2 * time.Minute, cost{"a BullMQ job, added and done", 1.2}.ofBullMQ},
-	{"cost-jobs", time.Minute, cost{"a job of 500 B through LPUSH and BRPOP, 25 + 25 clients", 1.3}.of("JOBS", 500, 50, 1)},
-	{"cost-set-1", time.Minute, cost{"SET from one client", 1.7}.of("SET", 64, 1, 1)},
-	{"cost-set-50", time.Minute, cost{"SET from 50 clients", 1.2}.of("SET", 64, 50, 1)},
+	{"cost-bullmq", 5 * time.Minute, cost{"a BullMQ job, added and done", 1.2}.ofBullMQ},
+	{"cost-jobs", 2 * time.Minute, cost{"a job of 500 B through LPUSH and BRPOP, 25 + 25 clients", 1.3}.of("JOBS", 500, 50, 1)},
+	{"cost-set-1", 2 * time.Minute, cost{"SET from one client", 1.7}.of("SET", 64, 1, 1)},
+	{"cost-set-50", 2 * time.Minute, cost{"SET from 50 clients", 1.2}.of("SET", 64, 50, 1)},
 	{"cost-backlog", 2 * time.Minute, backlogCost},
-	{"huey", time.Minute, huey.measure},
-	{"rq", 2 * time.Minute, rq.measure},
-	{"bullmq", 3 * time.Minute, bullmq.measure},
-	{"asynq", time.Minute, asynq.measure},
-	{"celery", 3 * time.Minute, celery.measure},
+	{"huey", 3 * time.Minute, huey.measure},
+	{"rq", 3 * time.Minute, rq.measure},
+	{"bullmq", 8 * time.Minute, bullmq.measure},
+	{"asynq", 3 * time.Minute, asynq.measure},
+	{"celery", 4 * time.Minute, celery.measure},
 	{"acknowledged", 2 * time.Minute, acknowledged},
 	{"zones", time.Minute, zones},
 	{"link-lag", 50 * time.Second, linkLag},

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"strings"
-	"time"
 
 	"github.com/trivetdb/trivet/test/bench/load"
 	"github.com/trivetdb/trivet/test/bench/peer"
@@ -25,15 +24,14 @@ func halfLoad(ctx context.Context, e *Env) ([]report.Goal, error) {
 		return nil, err
 	}
 	defer s.Close()
-	second := time.Duration(e.scale(1000, 100)) * time.Millisecond
 	w := load.Work{Name: "SET", Size: 64, Clients: 50, Pipeline: 1}
 	var most load.Result
 	for range 2 { // the first gets warm
-		if most, err = load.Batches(ctx, s.Addrs[s.Lead], w, 2*second, nil, setter(load.Keyspace, 64)); err != nil {
+		if most, err = load.Batches(ctx, s.Addrs[s.Lead], w, e.Round, nil, setter(load.Keyspace, 64)); err != nil {
 			return nil, err
 		}
 	}
-	half, err := load.Paced(ctx, s.Addrs[s.Lead], w, most.Rate/2, 6*second, setter(load.Keyspace, 64))
+	half, err := load.Paced(ctx, s.Addrs[s.Lead], w, most.Rate/2, e.Round, setter(load.Keyspace, 64))
 	if err != nil {
 		return nil, err
 	}

@@ -15,17 +15,17 @@ import (
 // in test/libraries has. Both commands are for a shell there; $DIR is for what is installed.
 type library struct {
 	name, install, run string
-	jobs               int // in a round
+	jobs               int // that show how fast it is
 }
 
 const pipInstall, pythonRun = `python3 -m venv "$DIR" && "$DIR/bin/pip" install -r requirements.txt`, `"$DIR/bin/python" bench.py`
 
 var (
-	bullmq = library{"BullMQ", `cp package*.json bench.js "$DIR" && cd "$DIR" && npm install --no-save --ignore-scripts --no-audit`, `node "$DIR/bench.js"`, 4000}
+	bullmq = library{"BullMQ", `cp package*.json bench.js "$DIR" && cd "$DIR" && npm install --no-save --ignore-scripts --no-audit`, `node "$DIR/bench.js"`, 10_000}
 	asynq  = library{"asynq", `go build -o "$DIR" ./bench`, `"$DIR/bench"`, 3000}
 	celery = library{"Celery", pipInstall, pythonRun, 1500}
 	huey   = library{"huey", pipInstall, pythonRun, 4000}
-	rq     = library{"RQ", pipInstall, pythonRun, 200}
+	rq     = library{"RQ", pipInstall, pythonRun, 1000}
 )
 
 // A libraryRun is the result of a library's program at one server.
@@ -37,8 +37,24 @@ type libraryRun struct {
 // libraryRuns has the rounds at a follower and at the leader of the recommended setup, and at a redis-server with replicas.
 type libraryRuns [3][]libraryRun
 
+// jobsOfRound returns how many jobs keep Redis busy for a round, both while they are added and while they are done.
+func (l library) jobsOfRound(ctx context.Context, e *Env, dir, more string) (int, error) {
+	s, err := peer.Replicated.Start(ctx, e.Machine)
+	if err != nil {
+		return 0, err
+	}
+	defer s.Close()
+	const spare = 1.25 // a short trial is slower than a round
+	trial, err := l.once(ctx, dir, s, s.Lead, e.scale(l.jobs, 100), more)
+	return int(spare * max(trial.added, trial.done) * e.Round.Seconds()), err
+}
+
 // rounds runs the program at each of them by turns.
-func (l library) rounds(ctx context.Context, e *Env, dir string, jobs int, more string) (runs libraryRuns, err error) {
+func (l library) rounds(ctx context.Context, e *Env, dir, more string) (runs libraryRuns, err error) {
+	jobs, err := l.jobsOfRound(ctx, e, dir, more)
+	if err != nil {
+		return runs, err
+	}
 	ours, err := peer.Recommended.Start(ctx, e.Machine)
 	if err != nil {
 		return runs, err
@@ -50,7 +66,7 @@ func (l library) rounds(ctx context.Context, e *Env, dir string, jobs int, more 
 	}
 	defer theirs.Close()
 	nodes := []int{ours.Follower(), ours.Lead, theirs.Lead}
-	for range e.scale(5, 1) {
+	for range e.Rounds {
 		for i, s := range []*peer.Server{ours, ours, theirs} {
 			run, err := l.once(ctx, dir, s, nodes[i], jobs, more)
 			if err != nil {
@@ -111,13 +127,13 @@ func (l library) measure(ctx context.Context, e *Env) ([]report.Goal, error) {
 	if err != nil {
 		return nil, err
 	}
-	runs, err := l.rounds(ctx, e, dir, e.scale(l.jobs, 50), "")
+	runs, err := l.rounds(ctx, e, dir, "")
 	if err != nil {
 		return nil, err
 	}
 	goals := runs.goals(l.name+", jobs added one at a time", jobsAdded)
 	if l == bullmq {
-		if runs, err = l.rounds(ctx, e, dir, e.scale(20_000, 1000), "50"); err != nil {
+		if runs, err = l.rounds(ctx, e, dir, "50"); err != nil {
 			return nil, err
 		}
 		goals = append(goals, runs.goals("BullMQ, jobs added 50 at a time", jobsAdded)...)

@@ -155,12 +155,12 @@ func linkCPU(ctx context.Context, e *Env) (goals []report.Goal, err error) {
 	defer alone.Close()
 	for _, w := range []load.Work{{Name: "SET", Size: 64, Clients: 50, Pipeline: 1}, {Name: "SET", Size: 64, Clients: 50, Pipeline: 16}} {
 		var ratios []float64
-		for range e.scale(5, 1) {
+		for range e.Rounds {
 			var costs [2]float64
 			var errs [2]error
 			var sides sync.WaitGroup
 			for i, s := range []*peer.Server{l.primary, alone} {
-				sides.Go(func() { costs[i], errs[i] = cpuPerWrite(ctx, s, w, time.Duration(e.scale(4000, 500))*time.Millisecond) })
+				sides.Go(func() { costs[i], errs[i] = cpuPerWrite(ctx, s, w, e.Round) })
 			}
 			if sides.Wait(); errs != [2]error{} {
 				return nil, errors.Join(errs[:]...)

@@ -39,9 +39,9 @@ func zones(ctx context.Context, e *Env) ([]report.Goal, error) {
 	}
 	defer near.Close()
 	var rates [2][]float64
-	for range e.scale(3, 1) {
+	for range e.Rounds {
 		for i, s := range []*peer.Server{apart, near} {
-			run, err := s.Target.Prepare(ctx, load.Work{Name: "SET", Size: 64, Clients: 500, Pipeline: 1}, time.Duration(e.scale(3000, 200))*time.Millisecond)
+			run, err := s.Target.Prepare(ctx, load.Work{Name: "SET", Size: 64, Clients: 500, Pipeline: 1}, e.Round)
 			if err != nil {
 				return nil, err
 			}

@@ -3,7 +3,6 @@ package report
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/trivetdb/trivet/test/bench/load"
 )
@@ -73,13 +72,6 @@ func aims() []aim {
 	add("SET, one at a time", "trivet", "SET", 64, 1, 1, "redis+2", 0.7)
 	add("GET, one at a time", "trivet-follower", "GET", 64, 1, 1, "redis", 0.5) // two round trips against one
 	return all
-}
-
-// Close reports whether a cell is one side of a close race: of a goal to be about as fast as a redis-server.
-func Close(peer string, w load.Work) bool {
-	return slices.ContainsFunc(aims(), func(a aim) bool {
-		return a.work == w && (a.peer == peer || a.against == peer) && strings.HasPrefix(a.against, "redis") && a.times >= 0.7
-	})
 }
 
 // Ratios returns the goals that follow from the cells. A ratio is the median of

@@ -6,7 +6,11 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 )
+
+// ShortestRound is the least for which a published figure is measured. A shorter round misses snapshots and collections.
+const ShortestRound = 5 * time.Second
 
 // Render writes the method line and the throughput table of a results.json between their
 // markers in docs/performance.md, and draws the plots. If repeats names the results of more
@@ -15,6 +19,9 @@ func Render(results, docs string, repeats ...string) error {
 	r, err := Read(results)
 	if err != nil {
 		return err
+	}
+	if r.Seconds < ShortestRound.Seconds() {
+		return fmt.Errorf("%s has rounds of %g s, and the manual takes none under %v", results, r.Seconds, ShortestRound)
 	}
 	again := make([]*Run, len(repeats))
 	for i, path := range repeats {
@@ -99,7 +106,7 @@ func replace(page, name, text string) (string, error) {
 // about says when, where and with what the run was made.
 func (r *Run) about() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "Measured on %s, in %d rounds of at least %.1f s.", r.Machine, r.Rounds, r.Seconds)
+	fmt.Fprintf(&b, "Measured on %s, in %d rounds of %g s.", r.Machine, r.Rounds, r.Seconds)
 	if r.Steal >= 1 {
 		fmt.Fprintf(&b, " CPU steal was %.0f %%.", r.Steal)
 	}

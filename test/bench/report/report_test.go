@@ -92,7 +92,7 @@ func TestRender(t *testing.T) {
 	var pages []string
 	for range 2 {
 		r := sample(3, 1, 2)
-		r.Goals = r.Ratios()
+		r.Goals, r.Seconds = r.Ratios(), 5
 		if err := r.Write(results); err != nil {
 			t.Fatal(err)
 		}
@@ -109,6 +109,18 @@ func TestRender(t *testing.T) {
 		if b, err := os.ReadFile(filepath.Join(dir, name)); err != nil || !strings.Contains(string(b), "</svg>") {
 			t.Errorf("%s: %v", name, err)
 		}
+	}
+}
+
+func TestRenderRefusesShortRounds(t *testing.T) {
+	results := filepath.Join(t.TempDir(), "results.json")
+	r := sample(3, 1, 2)
+	r.Seconds = 0.4
+	if err := r.Write(results); err != nil {
+		t.Fatal(err)
+	}
+	if err := Render(results, t.TempDir()); err == nil || !strings.Contains(err.Error(), "rounds of 0.4 s") {
+		t.Errorf("got %v", err)
 	}
 }
 
