@@ -1,12 +1,6 @@
 package fsm
 
-import (
-	"github.com/trivetdb/trivet/fsm/internal/level"
-	"github.com/trivetdb/trivet/fsm/internal/settings"
-)
-
-// FeatureMoreDatabases lets a cluster have more than FirstDatabases.
-var FeatureMoreDatabases = level.MoreDatabases
+import "github.com/trivetdb/trivet/fsm/internal/settings"
 
 // The settings with the number of databases, their quotas, and their policies.
 const DatabaseCount, DatabaseMemory, DatabasePolicy = settings.Databases, settings.DatabaseMemory, settings.DatabasePolicy
