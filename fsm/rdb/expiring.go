@@ -5,8 +5,8 @@ import "math"
 // expiringVersion is the first version of the format with fields that expire.
 const expiringVersion = 12
 
-// maxFieldDeadline is the latest deadline of a field in Redis.
-const maxFieldDeadline = 1<<46 - 1
+// MaxFieldDeadline is the latest deadline of a field in Redis.
+const MaxFieldDeadline = 1<<46 - 1
 
 // ExpiringDump reports whether data is a valid dump of a hash with fields that expire.
 func ExpiringDump(data []byte) bool {

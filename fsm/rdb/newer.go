@@ -123,7 +123,7 @@ func (d *decoder) newerValkey(v *Value, typ byte) bool {
 			field, value := d.string(), d.string()
 			at := max(int64(d.fixed64()), 0) // -1 for never
 			if !d.lenient {
-				at = min(at, maxFieldDeadline) // Valkey has no limit; an import reports such a field
+				at = min(at, MaxFieldDeadline) // Valkey has no limit; an import reports such a field
 			}
 			v.addField(field, value, at)
 		})
@@ -173,7 +173,7 @@ func (d *decoder) newerHash(v *Value, typ byte) {
 		if at != 0 {
 			at += earliest - 1
 		}
-		if at < 0 || at > maxFieldDeadline {
+		if at < 0 || at > MaxFieldDeadline {
 			d.flawed(bad("field that expires at %d", at))
 		}
 		field, value := d.string(), d.string()
@@ -190,7 +190,7 @@ func (d *decoder) newerListpack(v *Value) {
 	}
 	for ; len(elems) > 0; elems = elems[3:] {
 		at, err := strconv.ParseInt(elems[2], 10, 64)
-		if err != nil || at < 0 || at > maxFieldDeadline {
+		if err != nil || at < 0 || at > MaxFieldDeadline {
 			d.flawed(bad("field that expires at %.30q", elems[2]))
 			return
 		}

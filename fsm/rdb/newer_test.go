@@ -300,7 +300,7 @@ func TestVersionsOfNewerDumps(t *testing.T) {
 // Valkey allows later deadlines than Redis and trivet.
 func TestLateDeadlineOfValkey(t *testing.T) {
 	v, err := ParseNewerDump(dumped("\x16\x01\x01f\x01v\xff\xff\xff\xff\xff\xff\xff\x7f", 80), nil)
-	if err != nil || v.Deadlines[0] != maxFieldDeadline {
+	if err != nil || v.Deadlines[0] != MaxFieldDeadline {
 		t.Errorf("got %+v, %v", v, err)
 	}
 }

@@ -186,7 +186,7 @@ func FuzzReader(f *testing.F) {
 				return
 			}
 			for i, at := range k.Value.Deadlines { // Valkey's may be later, and the reader keeps them for an import to report
-				k.Value.Deadlines[i] = min(at, maxFieldDeadline)
+				k.Value.Deadlines[i] = min(at, MaxFieldDeadline)
 			}
 			if _, err := ParseNewerDump(AppendDump(nil, &k.Value), nil); err != nil {
 				t.Fatalf("%+v is written as what nobody reads: %v", k, err)

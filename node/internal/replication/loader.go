@@ -23,6 +23,9 @@ func (l *loader) add(k *rdb.Key, p piece) {
 		l.db = k.DB
 		l.command("SELECT", strconv.Itoa(k.DB))
 	}
+	for i, at := range k.Value.Deadlines {
+		k.Value.Deadlines[i] = min(at, rdb.MaxFieldDeadline) // as RESTORE does for Valkey, which has no limit
+	}
 	switch v := &k.Value; {
 	case v.Kind == rdb.String && k.ExpireAt == 0:
 		l.command("SET", k.Name, v.Str)
