@@ -252,7 +252,7 @@ func FuzzLibraries(f *testing.F) {
 
 // A state holds no deadline of a field past the latest one, so a dump must not bring it.
 func TestLateDeadline(t *testing.T) {
-	for at, want := range map[int64]error{MaxFieldDeadline: nil, maxFieldDeadline + 1: ErrFormat} {
+	for at, want := range map[int64]error{MaxFieldDeadline: nil, MaxFieldDeadline + 1: ErrFormat} {
 		v := Value{Kind: Hash, Elems: []string{"f", "v"}, Deadlines: []int64{at}}
 		if _, err := ParseDump(AppendDump(nil, &v)); !errors.Is(err, want) {
 			t.Errorf("a deadline of %d: %v", at, err)
