@@ -150,6 +150,18 @@ var likely = map[*level.Feature]string{
 	level.PinnedGrowth:       "full-memory",
 	level.DiskWaits:          "headroom-on-full-disk",
 	level.UnloadedMoves:      "transcript-copy",
+	level.PromotedFeeds:      "promotion-with-replicas",
+	level.ChainedLag:         "feed",
+	level.PlainErrors:        "load-of-newer-values",
+	level.PackedKeys:         "full-memory",
+	level.KeyLayouts:         "limits-by-library",
+	level.ManyScripts:        "many-scripts",
+	level.OwnUsers:           "promotion-with-replicas",
+	level.PagedKeys:          "full-memory",
+	level.MoreDatabases:      "primary-in-database-20",
+	level.DatabaseQuotas:     "quota-too-early",
+	level.UserDatabases:      "database-rules",
+	level.ConfiguredSettings: "load-over-a-flag",
 }
 
 // firstToNotice returns a run that fails if a feature comes one level too early.
