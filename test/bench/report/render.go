@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/trivetdb/trivet/test/bench/load"
 )
 
 // ShortestRound is the least for which a published figure is measured. A shorter round misses snapshots and collections.
@@ -62,15 +64,17 @@ func (r *Run) throughputTable() string {
 	var b strings.Builder
 	b.WriteString("| Workload | Clients | Pipeline | trivet-follower | Its p99, ms | trivet | redis | redis+2 | etcd | nats | Range |\n")
 	b.WriteString("|---|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|\n")
+	shown := map[load.Work]bool{}
 	for _, a := range aims() {
 		mine, theirs := r.Find("trivet-follower", a.work), r.Find(a.against, a.work)
 		if !strings.HasPrefix(a.against, "redis") || mine == nil || theirs == nil {
 			continue
 		}
 		ratios := roundRatios(mine, theirs)
-		if len(ratios) == 0 {
+		if len(ratios) == 0 || shown[a.work] {
 			continue
 		}
+		shown[a.work] = true
 		name := a.work.Name
 		if a.work.Size >= 1024 {
 			name += fmt.Sprintf(" %d KiB", a.work.Size/1024)

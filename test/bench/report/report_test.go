@@ -112,6 +112,17 @@ func TestRender(t *testing.T) {
 	}
 }
 
+// Two goals are about this work.
+func TestThroughputHasEachWorkOnce(t *testing.T) {
+	r, jobs := &Run{}, load.Work{Name: "JOBS", Size: 64, Clients: 50, Pipeline: 1}
+	for _, peer := range []string{"trivet-follower", "redis+2"} {
+		r.Add(peer, jobs, Sample{Round: 1, Result: load.Result{Rate: 1000}})
+	}
+	if table := r.throughputTable(); strings.Count(table, "| JOBS |") != 1 {
+		t.Error(table)
+	}
+}
+
 func TestRenderRefusesShortRounds(t *testing.T) {
 	results := filepath.Join(t.TempDir(), "results.json")
 	r := sample(3, 1, 2)
