@@ -77,6 +77,49 @@ func TestRefusedProducersAreReported(t *testing.T) {
 	reports(t, c, 1, "does not answer", "status", "--safe-to-stop")
 }
 
+func TestFewVotersAreNotSafeToStop(t *testing.T) {
+	t.Parallel()
+	c := cluster.Steady(t, 3)
+	leader := c.Settled()
+	reports(t, c, 0, "!stops the cluster", "status", "--safe-to-stop")
+	for _, n := range c.Others(leader) {
+		mustCall(t, "members", "remove", n.Name, "--yes", "--addr", leader.Redis)
+		n.Kill()
+		reports(t, c, 1, "stops the cluster", "status", "--safe-to-stop")
+		reports(t, c, 0, "!stops the cluster", "status")
+	}
+}
+
+// Nodes that have lost their disks know nothing of the one that still has the data.
+func TestEmptyNodesDoNotHideTheSurvivor(t *testing.T) {
+	t.Parallel()
+	c := cluster.Steady(t, 3)
+	c.Settled()
+	empty, survivor := c.Nodes[:2], c.Nodes[2]
+	for _, n := range empty {
+		n.Kill()
+	}
+	for _, n := range empty {
+		if err := os.RemoveAll(n.Dir); err != nil {
+			t.Fatal(err)
+		}
+		n.Start()
+	}
+	for _, n := range empty {
+		c.Until(n.Name+" says that it has not joined, and advises nothing else", cluster.Patience, func(context.Context) bool {
+			out, _, status := cluster.Run(t, "doctor", "--addr", n.Redis+",127.0.0.1:1")
+			return status == 1 && strings.Contains(out, n.Name+" has not joined") && !strings.Contains(out, "may fail")
+		})
+	}
+	all := empty[0].Redis + "," + empty[1].Redis + "," + survivor.Redis
+	for _, command := range []string{"status", "doctor"} {
+		c.Until(command+" names the survivor", cluster.Patience, func(context.Context) bool {
+			out, errs, status := cluster.Run(t, command, "--addr", all)
+			return status == 1 && strings.Contains(out+errs, "--recover "+survivor.Name)
+		})
+	}
+}
+
 // A node lists only some of the plain lists of a database.
 func TestFullQueueAmongManyIsReported(t *testing.T) {
 	t.Parallel()
@@ -164,7 +207,7 @@ func TestSharedMachineIsReported(t *testing.T) {
 
 func TestQuotasAreReported(t *testing.T) {
 	t.Parallel()
-	c := cluster.Steady(t, 1)
+	c := cluster.Steady(t, 3)
 	c.Settled()
 	mustDo(t, c, "CONFIG", "SET", "db-maxmemory", "0=10000 3=1mb")
 	mustDo(t, c, "LPUSH", "mail", strings.Repeat("x", 8500))

@@ -25,7 +25,8 @@ func statusCommand() *cobra.Command {
 with status 1. That includes refused producers and an archive that is behind.
 
 Before you stop or restart a node, wait until --safe-to-stop exits with 0. It
-fails only for problems of the members, so a full cluster can still be upgraded.
+fails only for problems of the members, and with fewer than three voters. So a
+full cluster can still be upgraded.
 
 LAG is the number of log entries that a node is behind. LEVEL is the cluster
 level, which determines the features that are enabled. NEWEST is the highest
@@ -68,15 +69,15 @@ started.`,
 				return errors.Join(err, admin.Problems(s), catchingUp(s.Members))
 			}
 			if others := admin.OtherProblems(s); others != nil {
-				fmt.Fprintln(cmd.ErrOrStderr(), display.EscapeError(others))
+				fmt.Fprintln(cmd.ErrOrStderr(), display.EscapeLines(others.Error()))
 			}
-			return errors.Join(err, admin.NodeProblems(s), catchingUp(s.Members))
+			return errors.Join(err, admin.NodeProblems(s), catchingUp(s.Members), tooFewVoters(s.Members))
 		},
 	}
 	addConnectionFlags(cmd, c)
 	addFormatFlag(cmd, f)
 	addWideFlag(cmd, f)
-	cmd.Flags().BoolVar(&safeToStop, "safe-to-stop", false, "exit with 1 only if a member is down, behind or otherwise unable to stand in for another (default false)")
+	cmd.Flags().BoolVar(&safeToStop, "safe-to-stop", false, "exit with 1 only if a member is down or behind, or the cluster cannot spare a node for another reason (default false)")
 	cmd.Flags().BoolVar(&storage, "storage", false, "show each node's memory and disk instead (default false)")
 	cmd.Flags().BoolVar(&usage, "usage", false, "show the keys, size and quota of each database instead (default false)")
 	cmd.MarkFlagsMutuallyExclusive("storage", "usage")
@@ -89,6 +90,20 @@ started.`,
 func catchingUp(members []server.Member) error {
 	if names := admin.CatchingUp(members); len(names) > 0 {
 		return fmt.Errorf("catching up with the leader: %s; do not stop another node until then", strings.Join(names, ", "))
+	}
+	return nil
+}
+
+// tooFewVoters is an error if the majority needs every voter.
+func tooFewVoters(members []server.Member) error {
+	voters := 0
+	for _, m := range members {
+		if m.Voter {
+			voters++
+		}
+	}
+	if voters == 1 || voters == 2 {
+		return errors.New("there are fewer than three voters, so stopping one stops the cluster: add nodes first, unless clients can wait")
 	}
 	return nil
 }

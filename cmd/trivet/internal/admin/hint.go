@@ -16,7 +16,7 @@ type hint struct {
 
 var (
 	hints = []hint{
-		{regexp.MustCompile(`\bNOAUTH\b`), "The cluster needs a password: give it with --password, --password-file or TRIVET_PASSWORD."},
+		{regexp.MustCompile(`\bNOAUTH\b`), "The cluster needs a password: give it with --password, --password-file or TRIVET_PASSWORD. With --addr, a context's password is used only if you add --context."},
 		{regexp.MustCompile("(?i)unknown command ['`]raft['`]"), `This server is not a trivet node; check --addr. To copy data from Redis, use "trivet import".`},
 		{regexp.MustCompile(`"HTTP/1\.`), "This is an HTTP port. Use the node's Redis port, which is 6379 by default."},
 	}

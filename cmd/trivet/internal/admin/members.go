@@ -29,10 +29,11 @@ type Member struct {
 // in the order of s.Members. The node that reported the status is contacted at the address that
 // c used for it, and the others at their advertised addresses.
 func EachMember[T any](ctx context.Context, c *Client, f func(context.Context, Member) T) (s server.ClusterStatus, results []T, err error) {
-	raw, answered, err := c.do(ctx, "RAFT", "STATUS")
-	if s, err = ParseStatus(raw, err); err != nil {
+	v, err := c.membersView(ctx)
+	if err != nil {
 		return s, nil, err
 	}
+	s = v.status
 	d, err := c.Dialer()
 	if err != nil {
 		return s, nil, err
@@ -43,7 +44,7 @@ func EachMember[T any](ctx context.Context, c *Client, f func(context.Context, M
 		m.Redis = cmp.Or(m.RedisFor(c.TLS), m.Redis) // the error at a port of the other kind says what is wrong
 		addr := m.Redis
 		if m.ID == s.Node.ID {
-			addr = answered
+			addr = v.addr
 		}
 		wg.Go(func() {
 			client := d.Open(addr)

@@ -15,9 +15,38 @@ import (
 // Status returns one node's view of the cluster. raw is its reply as received, which may have
 // fields that this version does not know.
 func (c *Client) Status(ctx context.Context) (s server.ClusterStatus, raw string, err error) {
-	raw, err = c.Do(ctx, "RAFT", "STATUS")
-	s, err = ParseStatus(raw, err)
-	return s, raw, err
+	v, err := c.membersView(ctx)
+	return v.status, v.raw, err
+}
+
+// A view is the reply of the node at addr to RAFT STATUS.
+type view struct {
+	status    server.ClusterStatus
+	raw, addr string
+}
+
+func (v view) ofMember() bool { return len(v.status.Members) > 0 && !v.status.Node.Removed }
+
+// firstView asks the first node that answers.
+func (c *Client) firstView(ctx context.Context) (v view, err error) {
+	v.raw, v.addr, err = c.do(ctx, "RAFT", "STATUS")
+	v.status, err = ParseStatus(v.raw, err)
+	return v, err
+}
+
+// membersView asks the first member that answers, because other nodes know little of the cluster.
+// If no member answers, it is firstView.
+func (c *Client) membersView(ctx context.Context) (view, error) {
+	first, err := c.firstView(ctx)
+	if err != nil || first.ofMember() {
+		return first, err
+	}
+	later := *c
+	later.Addresses = c.Addresses[slices.Index(c.Addresses, first.addr)+1:]
+	if v, err := later.membersView(ctx); err == nil && v.ofMember() {
+		return v, nil
+	}
+	return first, nil
 }
 
 // ParseStatus decodes the reply to RAFT STATUS, or passes on the command's error.
@@ -173,7 +202,7 @@ func noAnswer(m server.Member, hasLeader bool) error {
 	case m.Displaced:
 		return fmt.Errorf("%s runs without its data, or another node has its address: it cannot vote until a leader admits it as a new member", m.Name)
 	case hasLeader:
-		return fmt.Errorf("%s does not answer: start it, or check its log; if it is gone for good: trivet members remove %s", m.Name, m.Name)
+		return fmt.Errorf("%s does not answer: start it, with an empty data directory if its disk is lost. To do without it: trivet members remove %[1]s", m.Name)
 	}
 	return fmt.Errorf("%s does not answer: start it, or check its log", m.Name)
 }

@@ -33,6 +33,9 @@ func checkCluster(s server.ClusterStatus) []Finding {
 	if err := admin.NodeProblems(s); err != nil {
 		members.State, members.Detail, members.Advice = Wrong, "need attention", strings.ReplaceAll(err.Error(), "\n", "; ")
 	}
+	if len(s.Members) == 0 { // the node has no cluster to check
+		return []Finding{members}
+	}
 	versions := map[string]bool{}
 	level, newest := s.Node.Level, s.Node.NewestLevel
 	for _, m := range s.Members {
