@@ -243,6 +243,7 @@ func TestFoundFromArchive(t *testing.T) {
 
 	s := unborn(t, 3)
 	s.found(1, "cannot restore", old.dir, "--restore-at", "1999-01-01T00:00:00Z")
+	s.found(1, `no event "00000000"; "trivet restore" lists`, old.dir, "--restore-at", "before:00000000")
 	s.found(0, "restored 2 keys", old.dir, "--restore-at", old.trivet(0, `(before:\w+) +FLUSHALL`, "restore", old.dir)[1])
 	s.begin()
 	s.sameKeys(file)

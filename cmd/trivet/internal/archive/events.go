@@ -83,7 +83,7 @@ func (f *eventFilter) admit(e *Event) bool {
 }
 
 // EventsNote says what Events leaves out.
-var EventsNote = fmt.Sprintf("Of a series of similar deletions with pauses under %v, only the first is listed: add --until for jobs that arrived meanwhile. The list has at most %d flushes and %[2]d purges.", samePurge, maxEvents)
+var EventsNote = fmt.Sprintf("Similar deletions that are less than %v apart are listed as one event, at the time of the first. To restore the jobs that arrived during them too, add --until. The list has at most %d flushes and %[2]d purges.", samePurge, maxEvents)
 
 // Events returns the newest events of each kind that can be undone, by time. It goes on after an error.
 func (a *Archive) Events(ctx context.Context) ([]Event, error) { return a.events(ctx, maxEvents, "") }

@@ -62,7 +62,7 @@ func (a *Archive) Moment(ctx context.Context, text string, now time.Time) (Momen
 			}
 			return Moment{event: &all[i], after: after}, nil
 		}
-		return Moment{}, errors.Join(fmt.Errorf("the archive has no event %q; leave out --at to list them", id), err)
+		return Moment{}, errors.Join(fmt.Errorf(`the archive has no event %q; "trivet restore" lists them if you give it only the archive`, id), err)
 	}
 	if text == "latest" || text == "now" {
 		return Moment{}, nil

@@ -63,10 +63,10 @@ func (a *Archive) checkReach(m Moment, bases []file) error {
 		return errors.Join(fmt.Errorf("the archive cannot restore %s. It has:%s", display.Escape(m.String()), a.describe()), lost)
 	}
 	if second, _ := a.reach(bases[0]); m == (Moment{}) && len(a.runs) > 0 && a.runs[len(a.runs)-1].last().time > second {
-		return errors.Join(fmt.Errorf("the newest changes follow a gap and have no base; use --at %s for the last moment before it", stamp(second)), lost)
+		return errors.Join(fmt.Errorf("the newest changes follow a gap and have no base; choose %s, the last moment before it", stamp(second)), lost)
 	}
 	if m == (Moment{}) && slices.ContainsFunc(a.bases, func(b file) bool { return b.cluster != bases[0].cluster }) {
-		return errors.New("the archive has more than one cluster, and the newest may have replaced the one that you have lost. Use --at with a time:" + a.describe())
+		return errors.New("the archive has more than one cluster, and the newest may have replaced the one that you have lost. Choose a time instead of latest:" + a.describe())
 	}
 	for _, b := range bases {
 		if b.cluster != bases[0].cluster {

@@ -31,7 +31,7 @@ type Restore struct {
 	state  io.Reader    // those after them
 }
 
-var errRestoreKeys = errors.New("there are keys already: restore into an empty cluster, or add --force to replace all of its data")
+var errRestoreKeys = errors.New("there are keys already: add --queue or --db to restore only that, use an empty cluster, or add --force to replace all of its data")
 
 // Read takes the backup, and reads its header.
 func (r *Restore) Read(in io.Reader) (err error) {
