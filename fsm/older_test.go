@@ -66,9 +66,12 @@ func compareVersions(t *testing.T, old, this *replay, level uint64) {
 		for range 1 + g.IntN(3) {
 			c := g.Row(spec.Read | spec.Write | spec.Logged)
 			if !names[c.Name] || c.Name == "TX|LEVEL" {
-				continue // it does not exist below its level
+				continue
 			}
 			args, typed := g.Args(c)
+			if !c.Feature.On(level) {
+				continue // it does not exist below its level, so no log has it
+			}
 			if c.Name == "SIMPLEDB|LRANGE" && len(args) > 4 {
 				continue // the releases panic at this read
 			}
