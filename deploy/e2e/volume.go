@@ -2,8 +2,10 @@ package main
 
 import (
 	"context"
+	"fmt"
 
 	core "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/resource"
 	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
@@ -72,7 +74,7 @@ func (s *suite) makeVolumes(ctx context.Context, r *release) error {
 // removeVolumes takes away what makeVolumes made, once the release is gone.
 func (s *suite) removeVolumes(ctx context.Context, r *release) error {
 	for _, pod := range r.podNames() {
-		if err := s.kube.CoreV1().PersistentVolumes().Delete(ctx, pod, meta.DeleteOptions{}); err != nil {
+		if err := s.kube.deleteVolume(ctx, pod); err != nil {
 			return err
 		}
 		if err := s.volume(ctx, removeVolume, pod); err != nil {
@@ -80,4 +82,19 @@ func (s *suite) removeVolumes(ctx context.Context, r *release) error {
 		}
 	}
 	return nil
+}
+
+// deleteVolume returns once a PersistentVolume's name is free again, which a finalizer delays.
+func (k *kube) deleteVolume(ctx context.Context, name string) error {
+	volumes := k.CoreV1().PersistentVolumes()
+	if err := volumes.Delete(ctx, name, meta.DeleteOptions{}); err != nil {
+		return err
+	}
+	return until(ctx, "the volume "+name+" to be gone", func() error {
+		_, err := volumes.Get(ctx, name, meta.GetOptions{})
+		if apierrors.IsNotFound(err) {
+			return nil
+		}
+		return fmt.Errorf("it is there still (%v)", err)
+	})
 }
