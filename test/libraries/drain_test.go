@@ -29,13 +29,14 @@ type shortage struct {
 	name    string
 	refusal string  // part of the error
 	routes  []route // on which TestDrain runs every library
+	jobSize int     // the least that a job with a key of its own takes of what is short
 	// start returns a cluster, and a function that makes it full.
 	start func(t *testing.T, nodes int) (c *cluster.Cluster, fill func())
 }
 
 var shortages = []shortage{
-	{"disk", "No space left on device", []route{direct}, clusterOnVolume},
-	{"memory", "command not allowed when used memory", routes, clusterInLittleMemory},
+	{"disk", "No space left on device", []route{direct}, 64, clusterOnVolume},             // it has its ID twice
+	{"memory", "command not allowed when used memory", routes, 10, clusterInLittleMemory}, // the pinned part of a key
 }
 
 // delay is how long each job waits that is added beyond a limit, if a node cannot tell who sends it.
@@ -184,10 +185,10 @@ func moves(l library) int {
 }
 
 // passes returns how many of a producer's jobs a full cluster may take for other data, of which a connection may store 16 KiB.
-// So it does with arq's short sorted set of IDs, and with streaQ's stream until a worker gives it a group. A job has its ID twice.
-func passes(l library) int {
+// So it does with arq's short sorted set of IDs, and with streaQ's stream until a worker gives it a group.
+func (s shortage) passes(l library) int {
 	if l.name == arq.name || l.name == streaq.name {
-		return 16 << 10 / 64
+		return 16 << 10 / s.jobSize
 	}
 	return moves(l)
 }
@@ -197,11 +198,11 @@ func drainFull(t *testing.T, short shortage, r route, l library) {
 	o := newOverload(t, c, r, l, short.refusal)
 	fill()
 	f := o.flood()
-	o.until("a producer is refused", func(*ledger) bool { return f.refused() > 0 || f.accepted() > passes(l) })
+	o.until("a producer is refused", func(*ledger) bool { return f.refused() > 0 || f.accepted() > short.passes(l) })
 	admin := raw.Connect(t, o.home.Redis)
 	keys, before := admin.Do("DBSIZE").Int, f.accepted()
 	o.answered(f, 4)
-	if left := admin.Do("DBSIZE").Int - keys; left > 0 && f.accepted() == before || f.accepted() > passes(l) {
+	if left := admin.Do("DBSIZE").Int - keys; left > 0 && f.accepted() == before || f.accepted() > short.passes(l) {
 		t.Fatalf("before any worker has started, %d jobs were accepted, and there are %d more keys", f.accepted(), left)
 	}
 
@@ -214,9 +215,9 @@ func drainFull(t *testing.T, short shortage, r route, l library) {
 	o.producers = nil // or its end would count as a crash
 	accepted, took := f.accepted(), time.Since(began)
 	switch {
-	case !r.shared() && accepted > passes(l):
+	case !r.shared() && accepted > short.passes(l):
 		t.Errorf("%d jobs of a producer were accepted", accepted)
-	case r.shared() && (accepted == before || accepted > int(took/delay)+1+passes(l) && l.name != arq.name):
+	case r.shared() && (accepted == before || accepted > int(took/delay)+1+short.passes(l) && l.name != arq.name):
 		t.Errorf("%d jobs from the workers' address were accepted in %v", accepted, took)
 	}
 	o.finish()
