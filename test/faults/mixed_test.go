@@ -82,14 +82,19 @@ var convicted = regexp.MustCompile(`the checksum of log entries (\d+) to`)
 
 // equalUpTo proves that the audit was silent for want of a difference, and returns the last entry
 // whose checksums were found equal. The node with the failpoint gives one wrong reply that leaves no trace
-// in the state, so only checksums can reveal it. Nodes compare consecutive spans of the log, and name the first that differs.
+// in the keys. Nodes compare consecutive spans of the log, and name the first that differs. That may be another node,
+// because the state keeps a reply for a moment, so its digest can convict this one first.
 func (u *upgrade) equalUpTo(flips *cluster.Node) uint64 {
 	u.t.Helper()
 	mustDo(u.t, flips, "EVAL", "redis.call('SET', KEYS[1], ARGV[1]) return redis.call('GETDEL', KEYS[1])", 1, "flip:"+flips.Name, intact)
 	var found []string
 	u.c.Until("the checksums reveal a wrong reply", cluster.Patience, func(context.Context) bool {
-		found = convicted.FindStringSubmatch(u.log(flips))
-		return found != nil
+		for _, n := range u.c.Nodes {
+			if found = convicted.FindStringSubmatch(u.log(n)); found != nil {
+				return true
+			}
+		}
+		return false
 	})
 	first, _ := strconv.ParseUint(found[1], 10, 64)
 	return first - 1
