@@ -210,7 +210,14 @@ func drainFull(t *testing.T, short shortage, r route, l library) {
 	o.startWorkers()
 	o.ran("producer1-")
 	o.answered(f, 4) // the cluster is still full
-	f.cmd.Process.Kill()
+	if r.shared() {
+		// If it were killed, the job that it waits for could reach a worker that is stopping, and so come twice.
+		if err := os.WriteFile(f.stop, nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	} else {
+		f.cmd.Process.Kill()
+	}
 	f.ends(patience)
 	o.producers = nil // or its end would count as a crash
 	accepted, took := f.accepted(), time.Since(began)

@@ -38,10 +38,10 @@ func floodStyles() []floodStyle {
 	}
 }
 
-// send adds jobs for a few seconds, or until it is refused. It returns the error of that, or "".
-func (s floodStyle) send(t *testing.T, addr string) string {
+// send adds jobs for a few seconds, and more than there is room for, or until it is refused. It returns the error of that, or "".
+func (s floodStyle) send(t *testing.T, addr string, room int) string {
 	client := raw.Connect(t, addr)
-	for began := time.Now(); time.Since(began) < 6*delay; {
+	for began, sent := time.Now(), 0; sent <= room || time.Since(began) < 6*delay; sent += s.jobs {
 		client.Send(s.commands...)
 		var replies []resp.Value
 		for range s.commands {
@@ -99,7 +99,7 @@ func floodFull(t *testing.T, short shortage, r route, room int) {
 		floods.Go(func() {
 			t.Run(style.name, func(t *testing.T) {
 				began := time.Now()
-				refusal := style.send(t, producers)
+				refusal := style.send(t, producers, room)
 				took := time.Since(began)
 				beyond := int(raw.Connect(t, producers).Do("LLEN", style.name).Int) - room
 				t.Logf("%d jobs beyond the limit in %v", beyond, took)
