@@ -11,6 +11,9 @@ import (
 // With one client each pipeline is one log entry, and with two nodes each entry is one message, so these counts
 // repeat. Deliveries are reported by the clock, and BullMQ's worker batches as it can, so those rows have more
 // tolerance. Lower a count when it falls. Zero is not checked.
+//
+// The client's node tries each script as a read by the clock, too, and a try that comes to a write costs a new Lua
+// thread. Its bytes per job therefore grow on a slow machine, so BullMQ's bytes are checked at the other node.
 func TestCountsDoNotGrow(t *testing.T) {
 	const passes, failures = 2, 20
 	c := cluster.Steady(t, 2, "--on-follower", "forward")
@@ -26,7 +29,8 @@ func TestCountsDoNotGrow(t *testing.T) {
 		{"LPUSH-x16", alone(16, push), leader, leader, 1.05, limits{5.3, 1530, 0.72, 0.51}},
 		{"RPOP-x16", alone(16, pop), leader, leader, 1.1, limits{5.5, 730, 0.78, 0.58}},
 		{"BRPOP", alone(1, wait), leader, leader, 1.1, limits{78, 6500, 11.6, 9.1}},
-		{"BullMQ", bullmq{}, leader, leader, 1.15, limits{118, 14500, 0, 0}},
+		{"BullMQ", bullmq{}, leader, leader, 1.15, limits{122, 0, 0, 0}},
+		{"forwarded-BullMQ/leader", bullmq{}, follower, leader, 1.15, limits{112, 13500, 0, 0}},
 		{"forwarded-SET/leader", alone(1, set), follower, leader, 1.05, limits{73, 5800, 13.9, 8.2}},
 		{"forwarded-SET/follower", alone(1, set), follower, follower, 1.05, limits{63, 5300, 9.7, 11}}, // it commits and applies the entry before it answers
 		{"GET-at-follower", alone(1, get), follower, follower, 1.1, limits{7.5, 0, 3, 6}},
