@@ -241,7 +241,7 @@ func fillWithSmallJobs(_ *lab, c *client) {
 // At its end, the writes would wait.
 func fillHeadroom(l *lab, c *client) {
 	fillWithSmallJobs(l, c)
-	c.must("CONFIG", "SET", "worker-users", "default")
+	c.admitWorkers()
 	const step = 2000
 	for done := 0; ; done += step {
 		info := c.must("INFO", "memory").Str

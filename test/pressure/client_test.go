@@ -113,8 +113,8 @@ func (c *client) accepted(commands ...[]string) bool {
 	return !v.IsError()
 }
 
-// admitWorkers has connections that take jobs count as workers. Until then all clients of a lab are producers.
-func (c *client) admitWorkers() { c.must("CONFIG", "SET", "worker-users", "") }
+// admitWorkers has all clients of a lab count as workers. Until then they are producers, by a flag of the nodes.
+func (c *client) admitWorkers() { c.must("CONFIG", "SET", "worker-users", "default") }
 
 // expect checks the integer that a command returns.
 func (c *client) expect(want int, args ...any) {

@@ -78,7 +78,6 @@ func retriesBesideReaders(l *lab, c *client) {
 	readers := scaled(12)
 	c.fill(2*readers, 8e6, `redis.call('LPUSH', 'documents', i .. pad)`)
 	c.admitWorkers()
-	c.must("RPOP", "documents")
 	defer l.background(func(ctx context.Context) {
 		var all sync.WaitGroup
 		for range readers {
