@@ -15,6 +15,7 @@ const canaryDB = 9
 // A canary is a small application beside the load: a producer that pushes numbered jobs, and a worker that
 // takes them more slowly, so that some are always stored.
 type canary struct {
+	patience      time.Duration
 	pushed, taken []string
 }
 
@@ -23,7 +24,7 @@ type canary struct {
 func (k *canary) run(ctx context.Context, l *lab) {
 	var longest [2]time.Duration
 	l.together(append(l.Others(l.entry), l.entry)[0], 2, func(worker int, c *client) {
-		c.patience = time.Duration(scaled(int(*stall)))
+		c.patience = k.patience
 		c.must("SELECT", canaryDB)
 		for n := 0; n == 0 || sleep(ctx, time.Duration(1+worker)*50*time.Millisecond); n++ {
 			began := time.Now()

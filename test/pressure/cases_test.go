@@ -56,7 +56,7 @@ var cases = []struct {
 	{"largest-writes", trial{load: largestWrites}},
 	{"keys-on-many-results", trial{load: keysOnManyResults}},
 	{"due-backlog-on-disk", trial{load: dueBacklog}},
-	{"bullmq-drain-on-disk", trial{load: drainBullMQ}},
+	{"bullmq-drain-on-disk", trial{load: drainBullMQ, slow: true}},
 	{"drop-leaky-consumer", trial{load: dropLeakyConsumer}},
 	{"crowd-of-producers", trial{load: crowd(true)}},
 	{"crowd-of-idle-workers", trial{load: crowd(false)}},

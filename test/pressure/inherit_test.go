@@ -18,7 +18,7 @@ var asksForMore = regexp.MustCompile(`.*(it needs about \d+ MiB|the disk is too 
 func (tr trial) inherit(l *lab) {
 	l.excused = func() bool { return true }
 	l.phase("load", func() {
-		defer l.background(func(ctx context.Context) { new(canary).run(ctx, l) })()
+		defer l.background(func(ctx context.Context) { tr.newCanary().run(ctx, l) })()
 		tr.load(l, l.connect())
 	})
 	l.crash()

@@ -22,6 +22,15 @@ type trial struct {
 	verify  func(*client) // checks the data again after the restart and the restore; may be nil
 	restore bool          // also restore a backup into the emptied cluster
 	force   bool          // and do not empty it first
+	slow    bool          // one script of the load takes about as long as -stall, so the canary may wait twice that
+}
+
+func (tr trial) newCanary() *canary {
+	k := &canary{patience: time.Duration(scaled(int(*stall)))}
+	if tr.slow {
+		k.patience *= 2
+	}
+	return k
 }
 
 func (tr trial) run(t *testing.T) {
@@ -31,7 +40,7 @@ func (tr trial) run(t *testing.T) {
 		tr.inherit(l)
 		return
 	}
-	var k canary
+	k := tr.newCanary()
 	finished := false
 	l.phase("load", func() {
 		term := l.connect().status().Term
