@@ -5,6 +5,8 @@
 package feed
 
 import (
+	"maps"
+
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/node/internal/pressure"
 	"github.com/trivetdb/trivet/node/server/internal/client"
@@ -74,9 +76,7 @@ func (c *Client) Leave() {
 	}
 	c.all.Tracked.Stop(&c.Tracking)
 	for k, names := range c.subs.names {
-		for name := range names {
-			c.all.Hub.Unsubscribe(pubsub.Kind(k), name, c.conn)
-		}
+		c.all.Hub.UnsubscribeAll(pubsub.Kind(k), maps.Keys(names), c.conn)
 	}
 	c.subs = subscriptions{}
 }

@@ -224,8 +224,8 @@ func (a *Announcer) take(l *link) (changes journal, version uint64, follows bool
 func (a *Announcer) list(l *link) (all journal, version uint64) {
 	a.hub.mu.RLock()
 	defer a.hub.mu.RUnlock()
-	for k, names := range a.hub.names {
-		for name, subscribers := range names {
+	for k := range a.hub.names {
+		for name, subscribers := range a.hub.names[k].each {
 			all.add(Kind(k), name, subscribers.len())
 		}
 	}

@@ -140,9 +140,9 @@ func (h *Hub) deliver(m fsm.Message, number uint64, work *cost.Meter) bool {
 			return false
 		}
 	}
-	n := h.names[k][m.Channel].len()
+	n := h.names[k].get(m.Channel).len()
 	for _, pattern := range patterns {
-		n += h.names[Pattern][pattern].len()
+		n += h.names[Pattern].get(pattern).len()
 	}
 	if !work.Spend(n * pushSteps) {
 		return false
@@ -157,7 +157,7 @@ func (h *Hub) deliver(m fsm.Message, number uint64, work *cost.Meter) bool {
 // send pushes a message to the subscribers of a name, except for those who came after it was
 // published. It needs the lock.
 func (h *Hub) send(k Kind, name, channel string, number uint64, elems ...resp.Value) {
-	for s, since := range h.names[k][name].each {
+	for s, since := range h.names[k].get(name).each {
 		if since < number && (h.Withholds == nil || !h.Withholds(s, channel)) {
 			s.Push(resp.Value{Kind: resp.Push, Elems: elems})
 		}

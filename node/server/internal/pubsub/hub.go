@@ -1,6 +1,7 @@
 package pubsub
 
 import (
+	"iter"
 	"maps"
 	"slices"
 	"sync"
@@ -36,8 +37,7 @@ type Hub struct {
 	Withholds func(to Subscriber, channel string) bool
 
 	mu      sync.RWMutex
-	names   [Kinds]map[string]subscribers
-	most    [Kinds]int   // names that each map has had
+	names   [Kinds]index
 	active  atomic.Int64 // subscriptions
 	backlog backlog
 
@@ -48,13 +48,9 @@ type Hub struct {
 func (h *Hub) Subscribe(k Kind, name string, s Subscriber) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.names[k] == nil {
-		h.names[k] = map[string]subscribers{}
-	}
-	if all := h.names[k][name]; !all.has(s) {
+	if all := h.names[k].get(name); !all.has(s) {
 		all.add(s, h.backlog.newest.Load())
-		h.names[k][name] = all
-		h.most[k] = max(h.most[k], len(h.names[k]))
+		h.names[k].put(name, all)
 		h.active.Add(1)
 		h.announce(k, name, all.len())
 	}
@@ -74,9 +70,22 @@ func (h *Hub) Unsubscribe(k Kind, name string, s Subscriber) {
 	h.remove(k, name, s)
 }
 
+// UnsubscribeAll removes many subscriptions. Clients that leave together would otherwise hand each other the lock
+// for every name, and give their memory back far more slowly.
+func (h *Hub) UnsubscribeAll(k Kind, names iter.Seq[string], s Subscriber) {
+	const batch = 1024 // so that a message does not wait long
+	for some := range slices.Chunk(slices.Collect(names), batch) {
+		h.mu.Lock()
+		for _, name := range some {
+			h.remove(k, name, s)
+		}
+		h.mu.Unlock()
+	}
+}
+
 // remove needs the lock.
 func (h *Hub) remove(k Kind, name string, s Subscriber) {
-	all := h.names[k][name]
+	all := h.names[k].get(name)
 	if !all.has(s) {
 		return
 	}
@@ -84,21 +93,10 @@ func (h *Hub) remove(k Kind, name string, s Subscriber) {
 	all.remove(s)
 	h.announce(k, name, all.len())
 	if all.len() > 0 {
-		h.names[k][name] = all
+		h.names[k].put(name, all)
 		return
 	}
-	delete(h.names[k], name)
-	h.shrink(k)
-}
-
-// worthShrinking reports whether to replace a map that has lost most of its names, since it never gives memory back.
-func worthShrinking(names, most int) bool { return most > 4096 && names < most/2 }
-
-// shrink needs the lock.
-func (h *Hub) shrink(k Kind) {
-	if n := len(h.names[k]); worthShrinking(n, h.most[k]) {
-		h.names[k], h.most[k] = maps.Collect(maps.All(h.names[k])), n
-	}
+	h.names[k].remove(name)
 }
 
 // matching returns the patterns that match a channel, in order. It reports false if that
@@ -106,7 +104,7 @@ func (h *Hub) shrink(k Kind) {
 func (h *Hub) matching(channel string, work *cost.Meter) (found []string, ok bool) {
 	most := min(work.Left(), maxMatching)
 	m := fsm.NewMatcher(most)
-	for pattern := range h.names[Pattern] {
+	for pattern := range h.names[Pattern].each {
 		if m.Match(pattern, channel) {
 			found = append(found, pattern)
 		}
@@ -135,13 +133,13 @@ func (h *Hub) receivers(shard bool, channel string) (n int64, ok bool) {
 	h.mu.RLock()
 	defer h.mu.RUnlock()
 	if shard {
-		return int64(h.names[ShardChannel][channel].len()), true
+		return int64(h.names[ShardChannel].get(channel).len()), true
 	}
 	work := cost.Unlimited()
 	patterns, ok := h.matching(channel, &work)
-	n = int64(h.names[Channel][channel].len())
+	n = int64(h.names[Channel].get(channel).len())
 	for _, pattern := range patterns {
-		n += int64(h.names[Pattern][pattern].len())
+		n += int64(h.names[Pattern].get(pattern).len())
 	}
 	return n, ok
 }
@@ -172,9 +170,9 @@ func (h *Hub) tell(channel, text string, to func(Subscriber) bool) bool {
 			}
 		}
 	}
-	push(h.names[Channel][channel], "message", channel, text)
+	push(h.names[Channel].get(channel), "message", channel, text)
 	for _, pattern := range patterns {
-		push(h.names[Pattern][pattern], "pmessage", pattern, channel, text)
+		push(h.names[Pattern].get(pattern), "pmessage", pattern, channel, text)
 	}
 	return true
 }
@@ -184,7 +182,7 @@ func (h *Hub) List(k Kind, pattern string, m *fsm.Matcher) []string {
 	h.mu.RLock()
 	defer h.mu.RUnlock()
 	found := []string{}
-	for name := range h.names[k] {
+	for name := range h.names[k].each {
 		if m.Match(pattern, name) {
 			found = append(found, name)
 		}
@@ -197,22 +195,22 @@ func (h *Hub) List(k Kind, pattern string, m *fsm.Matcher) []string {
 func (h *Hub) Names(k Kind) int {
 	h.mu.RLock()
 	defer h.mu.RUnlock()
-	return len(h.names[k])
+	return h.names[k].len
 }
 
 // Subscribers returns how many subscribers a name has.
 func (h *Hub) Subscribers(k Kind, name string) int64 {
 	h.mu.RLock()
 	defer h.mu.RUnlock()
-	return int64(h.names[k][name].len())
+	return int64(h.names[k].get(name).len())
 }
 
 // Each calls do for every subscription. Do must not call the hub.
 func (h *Hub) Each(do func(k Kind, name string, s Subscriber)) {
 	h.mu.RLock()
 	defer h.mu.RUnlock()
-	for k, names := range h.names {
-		for name, subscribers := range names {
+	for k := range h.names {
+		for name, subscribers := range h.names[k].each {
 			for s := range subscribers.each {
 				do(Kind(k), name, s)
 			}
@@ -227,14 +225,14 @@ func (h *Hub) Clear() []Subscriber {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	all := map[Subscriber]bool{}
-	for _, names := range h.names {
-		for _, subscribers := range names {
+	for k := range h.names {
+		for _, subscribers := range h.names[k].each {
 			for s := range subscribers.each {
 				all[s] = true
 			}
 		}
 	}
-	h.names = [Kinds]map[string]subscribers{}
+	h.names = [Kinds]index{}
 	h.active.Store(0)
 	h.backlog.reset()
 	if h.announcer != nil {
@@ -250,7 +248,7 @@ func (h *Hub) endCostliest() {
 	defer h.mu.Unlock()
 	lengths := map[Subscriber]int{}
 	var most Subscriber
-	for pattern, subscribers := range h.names[Pattern] {
+	for pattern, subscribers := range h.names[Pattern].each {
 		for s := range subscribers.each {
 			lengths[s] += 1 + len(pattern)
 			if most == nil || lengths[s] > lengths[most] {
@@ -261,7 +259,7 @@ func (h *Hub) endCostliest() {
 	if most == nil {
 		return
 	}
-	for pattern := range h.names[Pattern] {
+	for pattern := range h.names[Pattern].each {
 		h.remove(Pattern, pattern, most)
 	}
 	most.EndForPatterns()

@@ -13,7 +13,7 @@ import (
 // nothing that comes after the gap.
 func TestBacklogIsBounded(t *testing.T) {
 	var h Hub
-	h.names[Channel] = map[string]subscribers{"a": {}}
+	h.names[Channel].put("a", subscribers{})
 	h.active.Store(1)
 	h.backlog.busy = true // and nothing is delivered
 	m := fsm.Message{Channel: "a", Text: strings.Repeat("x", 1<<20)}
