@@ -37,7 +37,10 @@ func slowWorkers(l *lab, c *client) {
 	}
 	for _, size := range sizes {
 		l.until("lost", *stall, func() error {
-			if left := c.must("LLEN", size).Int; left != int64(jobs) {
+			// A job that returns goes to the next worker, which is about to leave too. After five of them it is set aside.
+			lengths := c.mustAll(multi(words("LLEN", size), words("LLEN", fmt.Sprint(size, ":dead")))...)
+			queued, aside := lengths[3].Elems[0].Int, lengths[3].Elems[1].Int
+			if left := queued + aside; left != int64(jobs) {
 				return fmt.Errorf("%d of %d jobs of %d bytes are left", left, jobs, size)
 			}
 			return nil
