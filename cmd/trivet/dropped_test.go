@@ -34,6 +34,14 @@ func TestOlderVolume(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	term := func(n *cluster.Node) uint64 {
+		s, err := n.Status(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		return s.Node.Term
+	}
+	keepersTerm := term(keeper)
 	keeper.Kill()
 	older.Kill()
 	older.Arg("--data", volume)
@@ -41,7 +49,17 @@ func TestOlderVolume(t *testing.T) {
 	lagging.Start()
 	other := lagging.Client()
 	defer other.Close()
-	c.Until("the others go on", cluster.Patience, func(ctx context.Context) bool { return other.Set(ctx, "probe", 2, 0).Err() == nil })
+	for {
+		c.Until("the others go on", cluster.Patience, func(ctx context.Context) bool { return other.Set(ctx, "probe", 2, 0).Err() == nil })
+		if term(lagging) >= keepersTerm {
+			break
+		}
+		// The keeper has seen more elections, and would win the next one. So the others have another.
+		older.Kill()
+		lagging.Kill()
+		older.Start()
+		lagging.Start()
+	}
 
 	keeper.Start()
 	var kept []string
