@@ -76,7 +76,9 @@ func (c *Client) Leave() {
 	}
 	c.all.Tracked.Stop(&c.Tracking)
 	for k, names := range c.subs.names {
-		c.all.Hub.UnsubscribeAll(pubsub.Kind(k), maps.Keys(names), c.conn)
+		if len(names) > 0 { // most clients have none, and need not wait for the hub
+			c.all.Hub.UnsubscribeAll(pubsub.Kind(k), maps.Keys(names), c.conn)
+		}
 	}
 	c.subs = subscriptions{}
 }

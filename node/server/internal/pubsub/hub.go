@@ -3,6 +3,7 @@ package pubsub
 import (
 	"iter"
 	"maps"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -74,12 +75,16 @@ func (h *Hub) Unsubscribe(k Kind, name string, s Subscriber) {
 // for every name, and give their memory back far more slowly.
 func (h *Hub) UnsubscribeAll(k Kind, names iter.Seq[string], s Subscriber) {
 	const batch = 1024 // so that a message does not wait long
-	for some := range slices.Chunk(slices.Collect(names), batch) {
-		h.mu.Lock()
-		for _, name := range some {
-			h.remove(k, name, s)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	done := 0
+	for name := range names {
+		h.remove(k, name, s)
+		if done++; done%batch == 0 {
+			h.mu.Unlock()
+			runtime.Gosched()
+			h.mu.Lock()
 		}
-		h.mu.Unlock()
 	}
 }
 

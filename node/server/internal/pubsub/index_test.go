@@ -2,6 +2,7 @@ package pubsub
 
 import (
 	"runtime"
+	"slices"
 	"strconv"
 	"testing"
 )
@@ -37,5 +38,29 @@ func TestLeavingTakesLittleMemory(t *testing.T) {
 	}
 	if n := h.Names(Channel); n != 0 {
 		t.Errorf("%d names are left", n)
+	}
+}
+
+// One client may have all subscriptions of a node, so its names must not be copied either.
+func TestUnsubscribeAllCopiesNothing(t *testing.T) {
+	const count = 100_000
+	var h Hub
+	names := make([]string, count)
+	for i := range names {
+		names[i] = strconv.Itoa(i)
+		h.Subscribe(Channel, names[i], idler{0})
+		h.Subscribe(Channel, names[i], idler{1}) // it stays, so no shard shrinks
+	}
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	h.UnsubscribeAll(Channel, slices.Values(names), idler{0})
+	runtime.ReadMemStats(&after)
+	if took := after.TotalAlloc - before.TotalAlloc; took > count {
+		t.Errorf("ending %d subscriptions took %d bytes", count, took)
+	}
+	for _, name := range names {
+		if n := h.Subscribers(Channel, name); n != 1 {
+			t.Fatalf("%s has %d subscribers, want 1", name, n)
+		}
 	}
 }
