@@ -94,15 +94,8 @@ func (f *forwarder) submit(ctx context.Context, b *fsm.Batch, early bool) outcom
 // serve answers another node's batch. Large replies would hold up other messages on the connection,
 // so they are sent only for CallBatchFull, and if they are not too large.
 func (f *forwarder) serve(ctx context.Context, body []byte, kind byte) []byte {
-	b, err := fsm.DecodeBatch(body)
-	if err == nil {
-		err = fsm.CheckBody(b.Body, f.machine.Level())
-	}
-	if err != nil {
-		f.log.Error("refused invalid writes from another node, which would have crashed every node: please report this bug", "origin", b.Origin.ID, "err", err)
-		return []byte{replyNotProposed}
-	}
-	if f.closed != nil && f.closed() {
+	b, valid := f.decode(body)
+	if !valid || f.closed != nil && f.closed() {
 		return []byte{replyNotProposed}
 	}
 	o := f.submit(ctx, &b, kind == peer.CallBatchSync)
@@ -132,6 +125,22 @@ func (f *forwarder) serve(ctx context.Context, body []byte, kind byte) []byte {
 		out = v.Append(out, resp.Canonical)
 	}
 	return f.group.AppendCommit(out, index)
+}
+
+// decode reads another node's batch, and reports whether it may go into the log now.
+func (f *forwarder) decode(body []byte) (b fsm.Batch, valid bool) {
+	b, err := fsm.DecodeBatch(body)
+	if err == nil {
+		if fsm.CheckBody(b.Body, f.machine.Level()) == nil {
+			return b, true
+		}
+		// The sender may have applied a rise of the level before this node. It tries again.
+		err = fsm.CheckBody(b.Body, fsm.NewestLevel)
+	}
+	if err != nil {
+		f.log.Error("refused invalid writes from another node, which would have crashed every node: please report this bug", "origin", b.Origin.ID, "err", err)
+	}
+	return b, false
 }
 
 // mostCopied returns how many bytes of replies fit into a frame, and into the memory a second time.

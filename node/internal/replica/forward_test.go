@@ -3,12 +3,16 @@ package replica
 import (
 	"context"
 	"errors"
+	"log/slog"
+	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/internal/consensus"
+	"github.com/trivetdb/trivet/node/internal/peer"
 	"github.com/trivetdb/trivet/node/internal/pressure"
 )
 
@@ -32,6 +36,21 @@ func TestLaggingNodeAsksOnlyForRepliesThatFit(t *testing.T) {
 					t.Errorf("%d MiB used, %d MiB of replies: asked %v, %v", used, size, asked, err)
 				}
 			})
+		}
+	}
+}
+
+// A node that has just restarted, or applies slowly, has a lower level than a sender may know.
+func TestOnlyWritesThatNoLevelAllowsAreCalledABug(t *testing.T) {
+	for body, bug := range map[string]bool{
+		string((&fsm.Group{Atomic: true}).Append(nil, 3)): false,
+		"\xff": true,
+	} {
+		var log strings.Builder
+		f := forwarder{machine: newMachine(machineConfig{events: noEvents{}}), log: slog.New(slog.NewTextHandler(&log, nil))}
+		reply := f.serve(t.Context(), (&fsm.Batch{Body: []byte(body)}).Append(nil), peer.CallBatch)
+		if !slices.Equal(reply, []byte{replyNotProposed}) || strings.Contains(log.String(), "report this bug") != bug {
+			t.Errorf("%q: replied %q and logged %q", body, reply, &log)
 		}
 	}
 }
