@@ -19,7 +19,8 @@ func TestStandbyResyncs(t *testing.T) {
 	}) {
 		return
 	}
-	standby := newLab(t, machine{roomy: true, flags: []string{"--standby-of", primary.entry.Redis}})
+	// fillHeadroom leaves a user that cannot log in, so a standby without a password must be told whether to take it.
+	standby := newLab(t, machine{roomy: true, flags: []string{"--standby-of", primary.entry.Redis, "--standby-users", "yes"}})
 	follows := func(job string) func() {
 		return func() {
 			standby.until("the standby lacks data", 2*patience, func() error {
