@@ -123,7 +123,13 @@ func TestCopyOfOnlyVoter(t *testing.T) {
 	for range 30 { // entries of the same term, at the indexes at which the others joined
 		writeKeys(t, first, "alone", 1)
 	}
-	c.Nodes[1].Start()
+	c.Nodes[1].Start() // has no leader without the third, so it asks the copy to admit it
+	c.Until("the copy answers a member", cluster.Patience, func(context.Context) bool {
+		return logged(c.Nodes[1], "lacks committed writes") || logged(c.Nodes[1], "has lost committed writes")
+	})
+	if logged(c.Nodes[1], "has lost committed writes") {
+		t.Fatal("a member has given up its data for the copy's")
+	}
 	c.Nodes[2].Start()
 	var kept []string
 	c.Until("the copy is replaced", cluster.Patience, func(ctx context.Context) bool {

@@ -155,8 +155,10 @@ func (n *fakeNode) Current() bool               { return n.Applied() > 0 }
 func (n *fakeNode) Members() []peer.Member {
 	return locked(n.w, func() []peer.Member { return n.listed })
 }
-func (n *fakeNode) Aside() []string      { return nil }
-func (n *fakeNode) Promote(string) error { return errors.ErrUnsupported }
+func (n *fakeNode) Aside() []string          { return nil }
+func (n *fakeNode) Committed() store.Epoch   { return store.Epoch{Term: 1, First: 1, Last: n.Applied()} }
+func (n *fakeNode) Timeline() store.Timeline { return store.Timeline{n.Committed()} }
+func (n *fakeNode) Promote(string) error     { return errors.ErrUnsupported }
 func (n *fakeNode) Identity() store.Identity {
 	return locked(n.w, func() store.Identity { return n.identity })
 }

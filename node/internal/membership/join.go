@@ -12,6 +12,7 @@ import (
 	"github.com/trivetdb/trivet/node/internal/backend"
 	"github.com/trivetdb/trivet/node/internal/consensus"
 	"github.com/trivetdb/trivet/node/internal/peer"
+	"github.com/trivetdb/trivet/node/internal/store"
 	"github.com/trivetdb/trivet/transport"
 )
 
@@ -21,8 +22,9 @@ type JoinRequest struct {
 	Peer        string // its address
 	NewestLevel uint64 // the highest level that it knows
 	Forwarded   bool
-	Known       uint64 // an index at which the node was a member, since its start; 0 for none
-	Cluster     string // that it belongs to; "" for none, or from an older version
+	Known       uint64      // an index at which the node was a member, since its start; 0 for none
+	Cluster     string      // that it belongs to; "" for none, or from an older version
+	Committed   store.Epoch // the newest entries that it knows to be committed
 }
 
 // A JoinReply answers a JoinRequest that was not refused.
@@ -33,7 +35,10 @@ type JoinReply struct {
 
 // join asks the members that gossip knows to admit this node, and reports whether there are any.
 func (m *Membership) join(ctx context.Context, known uint64) (found bool) {
-	q := JoinRequest{ID: m.cfg.Self.ID, Peer: m.cfg.Self.Addr, NewestLevel: m.cfg.NewestLevel, Known: known, Cluster: m.cfg.Store.Identity().Cluster}
+	q := JoinRequest{
+		ID: m.cfg.Self.ID, Peer: m.cfg.Self.Addr, NewestLevel: m.cfg.NewestLevel, Known: known,
+		Cluster: m.cfg.Store.Identity().Cluster, Committed: m.cfg.Store.Committed(),
+	}
 	var refusals []string
 	var rejection string
 	defer func() { m.rejection.Store(rejection) }()
@@ -130,6 +135,9 @@ func (m *Membership) admit(ctx context.Context, q JoinRequest) error {
 	}
 	if member, err := m.Find(q.ID); err == nil {
 		return m.move(ctx, member, q.Peer)
+	}
+	if err := m.checkNotOutgrown(newcomer.Name, q.Committed); err != nil {
+		return err
 	}
 	if err := m.checkLevel(newcomer.Name, q.NewestLevel); err != nil {
 		return err

@@ -60,6 +60,8 @@ type Store interface {
 	Identity() store.Identity
 	Adopt(cluster, coordinator string) error
 	Aside() []string
+	Committed() store.Epoch
+	Timeline() store.Timeline
 }
 
 // Config is what a Membership needs. All fields but Quarantined are required.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/internal/store"
 )
 
 func (w *world) three(options ...func(*Config)) (a, b, c *fakeNode) {
@@ -98,6 +99,34 @@ func TestJoinFromOtherCluster(t *testing.T) {
 		_, err := a.m.serveJoin(JoinRequest{ID: "d-0000000000000009", Peer: "d", NewestLevel: 3, Cluster: "other"})
 		if got := w.settle(); got != "abc" || err == nil || !strings.Contains(err.Error(), "belongs to cluster other") {
 			t.Errorf("members %q, error %v", got, err)
+		}
+	})
+}
+
+// A leader that votes alone admits no node with commits that it lacks, unlike one that a majority has elected.
+func TestJoinWithOtherCommits(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		a := w.start("a", 1)
+		w.settle()
+		join := func(committed store.Epoch) error {
+			_, err := a.m.serveJoin(JoinRequest{ID: "d-0000000000000009", Peer: "d", NewestLevel: 3, Committed: committed})
+			return err
+		}
+		longer, otherTerm := store.Epoch{Term: 1, First: 1, Last: 1000}, store.Epoch{Term: 2, First: 1, Last: 1}
+		for _, committed := range []store.Epoch{longer, otherTerm} {
+			if err := join(committed); err == nil || !strings.Contains(err.Error(), "a lacks committed writes that d has") {
+				t.Errorf("%+v: %v", committed, err)
+			}
+		}
+		if err := join(a.Committed()); err != nil {
+			t.Errorf("a former member: %v", err)
+		}
+		a.Remove("d-0000000000000009")
+		b := w.start("b", 0)
+		w.settle()
+		a.Promote(b.ID())
+		if err := join(longer); err != nil {
+			t.Errorf("with two voters: %v", err)
 		}
 	})
 }
