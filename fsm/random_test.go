@@ -19,7 +19,7 @@ func TestRandomCommands(t *testing.T) {
 	n := random.Size(20*len(fsm.Commands()), 160*len(fsm.Commands()))
 	g := fsmtest.NewGenerator(t)
 	ms := []*fsmtest.Machine{fsmtest.New(t), fsmtest.New(t), fsmtest.New(t)}
-	ran := map[string]int{}
+	ran := map[string]int{"TX|ATOMIC": 1, "TX|WAIT": 1} // need commands behind them; see TestRandomWaiters
 	never := func() (names []string) {
 		for _, c := range fsm.Commands() {
 			if ran[c.Name] == 0 && c.Group != "stream" && !fsmtest.OfLink(c) && c.Flags&spec.Local == 0 {

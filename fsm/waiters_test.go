@@ -225,8 +225,9 @@ func TestRandomWaiters(t *testing.T) {
 			t.Error("the replicas differ")
 		}
 	}
+	replicas[0].Pipeline(1, 0, groupOf("TX|LOST 7 1")) // may use up an entry's work
 	stored := int64(0)
-	for _, v := range replicas[0].Pipeline(1, 0, groupOf("TX|LOST 7 1", "LLEN a", "LLEN b", "LLEN c"))[1:] {
+	for _, v := range replicas[0].Pipeline(1, 0, groupOf("LLEN a", "LLEN b", "LLEN c")) {
 		stored += v.Int
 	}
 	if stored != int64(2*pushed) {
