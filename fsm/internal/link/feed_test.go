@@ -210,7 +210,7 @@ func TestStandbyAtRandom(t *testing.T) {
 	primary.Checks, standbys[0].Checks, standbys[1].Checks = false, false, false
 	for i := range random.Size(1500, 200_000) {
 		c := g.Row(spec.Write | spec.Logged)
-		if strings.HasPrefix(c.Name, "LOAD|") {
+		if strings.HasPrefix(c.Name, "LOAD|") || c.Name == "TX|SETBACK" { // they end the stream
 			continue
 		}
 		args, typed := g.Args(c)
