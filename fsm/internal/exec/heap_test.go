@@ -117,6 +117,22 @@ func TestHeapOfManyKeys(t *testing.T) {
 	}
 }
 
+// Data stay on disk when they shrink to a size that would fit into memory. Each read of them makes copies.
+func TestHeapOfRepeatedReads(t *testing.T) {
+	const memory, repeats = 16 << 20, 100
+	exec.Table[sample.Name] = sample
+	defer delete(exec.Table, sample.Name)
+	for group, read := range map[spec.Group]command{
+		spec.List:   append(append(words("LRANGE"), key), words("0 -1")...),
+		spec.Hash:   append(words("HVALS"), key),
+		spec.Stream: append(append(words("XRANGE"), key), words("- +")...),
+	} {
+		s := shape{group: group, keys: 1, elements: 100, size: 200 << 10, fields: 1, keep: 10}
+		sweeps := []sweep{{[]command{read}, transaction, repeats}, {[]command{read}, collecting, repeats}}
+		(&node{memory: memory, every: memory / 2}).run(t, s, sweeps, true)
+	}
+}
+
 // run fills the node, and returns the checksum of that and the sweeps.
 func (n *node) run(t *testing.T, s shape, sweeps []sweep, evicts bool) (checksum uint64) {
 	memory := n.memory

@@ -126,15 +126,17 @@ func (c *Credit) fold() {
 	c.visits = c.visits[:0]
 }
 
-// handle notes a command that a script has called, by its steps and its reply.
-func (c *Credit) handle(steps int, reply *resp.Value) {
+// handle notes a command that a script has called, by its steps and its reply. It returns the bytes of that reply's strings.
+func (c *Credit) handle(steps int, reply *resp.Value) int {
 	c.handled.elements += steps / stepsPerHandled
 	c.handled.bytes += steps / stepsPerHandled * value.Overhead
-	if reply.Kind == resp.Bulk || len(reply.Elems) > 0 {
-		values, bytes := SizeOf(reply)
-		c.handled.elements += values
-		c.handled.bytes += bytes
+	if reply.Kind != resp.Bulk && len(reply.Elems) == 0 {
+		return 0
 	}
+	values, bytes := SizeOf(reply)
+	c.handled.elements += values
+	c.handled.bytes += bytes
+	return bytes
 }
 
 // cover reports whether the running script may go on until the request has spent total steps. A
@@ -179,7 +181,10 @@ func (b *Budget) EndScript(outer *spec.Row) {
 // EndCall follows each command that a script has called.
 func (b *Budget) EndCall(reply *resp.Value) {
 	if c := b.credit; c != nil {
-		c.handle(b.Meter.Spent()-b.began, reply)
+		bytes := c.handle(b.Meter.Spent()-b.began, reply)
+		if bytes > 0 && !c.memory.machine.Unshared {
+			b.shareWithScript(bytes)
+		}
 		if c.memory.machine.Unshared {
 			b.passToScript(reply)
 		}

@@ -2,13 +2,16 @@ package limits
 
 import (
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
 
 // Strings that a command takes from resident data are shared, and cost no memory. Cold ones have to be
 // loaded. Nodes differ in what is cold, so once the data are too large for the smallest member, all
-// strings count as loaded, on all nodes alike. Other numbers need a new level.
+// strings count as loaded, on all nodes alike. Smaller data may be cold too, such as the rest of a backlog. One
+// copy of those fits into their own share, so their strings count once a request has taken more than there are.
+// Other numbers need a new level.
 
 const (
 	// HoldStep is how many more bytes a command may hold between two checks.
@@ -27,6 +30,8 @@ type holdings struct {
 	passed  int // bytes of all replies to the commands of scripts
 	longest int // of all strings of the request
 
+	repeats bool // it has taken more bytes than the data have
+
 	kept      int // Data.KeptReplies
 	keptKnown bool
 }
@@ -36,10 +41,35 @@ func (b *Budget) Loads() bool {
 	if !b.Meter.Renews() {
 		return false
 	}
+	if b.holds.repeats {
+		return true
+	}
 	if b.Write {
 		return b.mayBeCold(b.data.EntryBytes())
 	}
 	return b.mayBeCold(b.data.Bytes())
+}
+
+// noteTaken notes that the request has taken so many bytes of strings besides those of its finished replies.
+func (b *Budget) noteTaken(bytes int) {
+	excess := b.Replied - b.values*resp.ElemCost + bytes - holdSlack
+	if excess <= 0 || !b.Has(level.RepeatedReads) {
+		return
+	}
+	if excess > b.data.Bytes() && (!b.Write || excess > b.data.EntryBytes()) {
+		b.holds.repeats = true
+	}
+}
+
+// shareWithScript follows a reply of so many bytes to a script whose strings have not counted as loaded so far.
+func (b *Budget) shareWithScript(bytes int) {
+	m := &b.credit.memory
+	if b.noteTaken(m.shared + bytes); !b.holds.repeats {
+		m.shared += bytes
+		return
+	}
+	m.machine.Unshare(m.shared)
+	m.loaded += m.shared
 }
 
 // Hold counts a string or a value of so many bytes that the command keeps until it ends or calls
@@ -127,7 +157,7 @@ func (b *Budget) passToScript(v *resp.Value) {
 func (b *Budget) checkHeld(last int) {
 	h := &b.holds
 	h.checked, h.longest = h.bytes, max(h.longest, last)
-	if !b.Loads() {
+	if b.noteTaken(h.bytes); !b.Loads() {
 		return
 	}
 	if b.interrupts(b.Meter.Spent()) { // a range is charged before it is loaded

@@ -85,6 +85,7 @@ type scriptMemory struct {
 	machine *lua.Machine
 	held    int // bytes, when it was last measured
 	loaded  int // bytes of replies since then, if they count as loaded
+	shared  int // bytes of the replies that it got before they did
 	at      int // steps of the request then, or when the script began
 }
 

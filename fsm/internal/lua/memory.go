@@ -40,7 +40,13 @@ func (m *Machine) Held() (bytes, values int) {
 	addKeys(&h, r.ids)
 	addKeys(&h, r.metas)
 	addKeys(&h, r.unclosed)
-	return h.Bytes + min(h.Text, native.BytesPerStep*r.Made) + r.unseen, h.Values
+	return h.Bytes + min(h.Text, native.BytesPerStep*r.Made+r.copied) + r.unseen, h.Values
+}
+
+// Unshare sets Unshared while a script runs, which has got so many bytes of strings from the host so far.
+func (m *Machine) Unshare(bytes int) {
+	m.Unshared = true
+	m.running.copies, m.running.copied = true, bytes
 }
 
 // Building returns the memory that running library functions may have allocated, and that Held does

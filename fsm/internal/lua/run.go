@@ -61,6 +61,7 @@ type run struct {
 	unseen  int         // bytes that Machine.Held cannot find, whether they are still in use or not
 	replied int         // bytes of the strings of the last command's reply
 	copies  bool        // see Machine.Unshared
+	copied  int         // see Machine.Unshare
 	exact   bool        // see Machine.Exact
 	borrows int         // see Machine.Borrows
 	weight  int         // steps of an instruction
