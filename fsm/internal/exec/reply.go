@@ -14,8 +14,7 @@ type Reply struct {
 	Tx            *Tx
 	Left          int
 	values, Bytes int // counted so far
-	checks        int // calls of Full
-	full          bool
+	cutoff        Cutoff
 }
 
 // replyStep is how many bytes a reply beyond MaxReply may grow between two checks.

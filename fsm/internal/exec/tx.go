@@ -38,7 +38,7 @@ type Tx struct {
 	Args   [][]byte  // of the command in the log
 
 	FromPrimary bool // the command comes from the cluster's primary
-	Cut         int  // the call of Reply.Full at which the command stops early; 0 for none
+	Cut         int  // the check of a Cutoff at which the command finds no room; 0 for none
 	NoExpiry    bool // nothing has expired, since the primary has not said so
 
 	Admitted bool // the OOM check was passed once, for the whole transaction

@@ -446,3 +446,26 @@ func TestStandbyCutsBatchesAlike(t *testing.T) {
 		}
 	}
 }
+
+// A classic command leaves out empty values once the primary is full, wherever in the command that happens.
+func TestStandbyOmitsEmptyValuesAlike(t *testing.T) {
+	for _, command := range []string{"SIMPLEDB|RPOPLPUSH a b", "SIMPLEDB|MAKE HLEN a b c", "SIMPLEDB|SUNIONSTORE a a b c"} {
+		lengths := map[int]bool{}
+		for most := 1; most < 1000; most += 100 {
+			primary, standby := feeding(t), following(t, true)
+			primary.Set("maxmemory", strconv.Itoa(most))
+			primary.Do(1000, "FEED|KEEP", "")
+			primary.Do(1000, strings.Fields(command)...)
+			if v := standby.send(1000, append(wire("PING"), primary.State.Effects().Bytes...)); v.IsError() {
+				t.Fatal(v.Str)
+			}
+			if want, got := holdingsOf(t, primary.State), holdingsOf(t, standby.State); !slices.Equal(got, want) {
+				t.Errorf("%s with %d bytes: the standby has %q, want %q", command, most, got, want)
+			}
+			lengths[primary.State.Len(0)] = true
+		}
+		if len(lengths) < 2 {
+			t.Errorf("%s makes as many keys whatever the limit: %v", command, lengths)
+		}
+	}
+}

@@ -228,8 +228,9 @@ func simpleRPopLPush(tx *exec.Tx, args [][]byte) resp.Value {
 		tx.Notify(notify.List, "rpop", args[1])
 		tx.Notify(notify.List, "lpush", args[2])
 	}
-	leaveEmpty(tx, args[1], keyspace.List)
-	leaveEmpty(tx, args[2], keyspace.List)
+	var cutoff exec.Cutoff
+	leaveNextEmpty(tx, &cutoff, args[1], keyspace.List)
+	leaveNextEmpty(tx, &cutoff, args[2], keyspace.List)
 	return exec.Bool(ok)
 }
 

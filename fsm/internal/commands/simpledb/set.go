@@ -154,8 +154,9 @@ func simpleStore(op set.Operation, event string) func(*exec.Tx, [][]byte) resp.V
 		}
 		tx.Put(args[1], next)
 		tx.Notify(notify.Set, event, args[1])
+		var cutoff exec.Cutoff
 		for _, key := range args[2:] {
-			leaveEmpty(tx, key, keyspace.Set)
+			leaveNextEmpty(tx, &cutoff, key, keyspace.Set)
 		}
 		return resp.Int(int64(size))
 	}

@@ -55,9 +55,14 @@ func none(k keyspace.Kind) *keyspace.Object {
 // leaveEmpty stores an empty container of kind k if the key is missing or its container has
 // become empty. It creates no key if the data exceeds maxmemory, or during a shortage.
 func leaveEmpty(tx *exec.Tx, key []byte, k keyspace.Kind) {
+	leaveNextEmpty(tx, new(exec.Cutoff), key, k)
+}
+
+// leaveNextEmpty is leaveEmpty for each of a command's several keys.
+func leaveNextEmpty(tx *exec.Tx, cutoff *exec.Cutoff, key []byte, k keyspace.Kind) {
 	o := tx.Get(key)
 	if o == nil {
-		if !tx.Full() && !tx.Short() {
+		if !cutoff.OmitsKey(tx) {
 			tx.Put(key, none(k))
 		}
 		return
@@ -77,9 +82,10 @@ func simpleMake(tx *exec.Tx, args [][]byte) resp.Value {
 		if len(args[1]) == 0 || args[1][0] != row.letter {
 			continue
 		}
+		var cutoff exec.Cutoff
 		for _, key := range args[2:] {
 			tx.Charge(cost.Insert)
-			leaveEmpty(tx, key, row.kind)
+			leaveNextEmpty(tx, &cutoff, key, row.kind)
 		}
 	}
 	return resp.Int(1)
