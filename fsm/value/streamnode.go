@@ -37,6 +37,10 @@ func (s *Stream) FirstNode(keep bool, charge func(steps int)) (n int, last Strea
 	node := s.node
 	node.look(s)
 	charge(node.steps) // at once, since nodes that know more or less of it must charge alike
+	// Once no more names are compared, the entry is let go, since it may be evicted.
+	if node.full || node.bytes >= nodeBytes {
+		node.first.Fields = nil
+	}
 	if keep {
 		s.node = node
 	}

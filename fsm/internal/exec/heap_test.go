@@ -49,6 +49,7 @@ func TestHeap(t *testing.T) {
 func TestHeapOfSparseValues(t *testing.T) {
 	for _, s := range []shape{
 		{group: spec.Stream, keys: 1, elements: 2000, size: 2, fields: 20},
+		{group: spec.Stream, keys: 2000, elements: 3, size: 20, fields: 1, pending: true},
 		{group: spec.List, keys: 400, elements: 100, size: 2, keep: 100},
 		{group: spec.Set, keys: 200, elements: 100, size: 2, keep: 100},
 		{group: spec.Hash, keys: 200, elements: 100, size: 2, keep: 100},
@@ -131,6 +132,20 @@ func TestHeapOfRepeatedReads(t *testing.T) {
 		sweeps := []sweep{{[]command{read}, transaction, repeats}, {[]command{read}, collecting, repeats}}
 		(&node{memory: memory, every: memory / 2}).run(t, s, sweeps, true)
 	}
+}
+
+// An entry that displaces others is written to the disk although its stream does not grow, and nothing keeps it in memory.
+func TestHeapOfCappedStreams(t *testing.T) {
+	const memory = 16 << 20
+	exec.Table[sample.Name] = sample
+	defer delete(exec.Table, sample.Name)
+	s := shape{group: spec.Stream, keys: 40, elements: 3, size: 200 << 10, fields: 1}
+	var sweeps []sweep
+	for _, trim := range []string{"MAXLEN 3", "MAXLEN ~ 3", "MAXLEN 1"} {
+		add := slices.Concat(words("XADD"), command{key}, words(trim+" * field"), command{s.element()})
+		sweeps = append(sweeps, sweep{[]command{add}, script, 2 * s.keys})
+	}
+	(&node{memory: memory, every: memory / 2}).run(t, s, sweeps, true)
 }
 
 // run fills the node, and returns the checksum of that and the sweeps.

@@ -14,6 +14,7 @@ type Change struct {
 	object *Object
 	before sizes
 	length int  // before: the elements of any container
+	added  int  // bytes, see NoteAdded
 	first  bool // the entry had not changed the key yet
 }
 
@@ -34,6 +35,10 @@ func (s *Keyspace) markDirty(k *DB, o, was *Object, first bool) {
 		value.TakePuts(o.Held())
 	}
 }
+
+// NoteAdded says that the command has appended so many bytes to the object that it changed last, and also removed
+// elements from it. The change of its size does not show what has to be written then.
+func (s *Keyspace) NoteAdded(bytes int) { s.dirty[len(s.dirty)-1].added = bytes }
 
 func (u *Change) indexed() bool { return indexed(u.object.Kind, u.before.Bytes, u.length) }
 

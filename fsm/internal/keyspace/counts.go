@@ -41,7 +41,12 @@ func (s *Keyspace) count(u *Change, now, change *sizes, length int) {
 	if u.first && o.FieldsExpire() && u.before.pinned <= stubHeap+deadlineHeap {
 		s.retained += expiringHeap
 	}
-	if length >= u.length && (change.Bytes >= 0 || o.Kind != Stream) {
+	if u.added > 0 {
+		s.written += u.added
+		if s.evictions.loads(u, s.written) {
+			s.written += u.rewritten(u.length + 1)
+		}
+	} else if length >= u.length && (change.Bytes >= 0 || o.Kind != Stream) {
 		s.written += max(change.Bytes, 0)
 		if o.Kind == Hash && length == u.length && u.before.Bytes > MaxWhole { // a value was replaced
 			s.written += u.before.Bytes / length

@@ -248,7 +248,11 @@ func (z *sizes) weighContainer(o *Object, c value.Container) {
 	z.Bytes, z.pinned, z.cold = c.Bytes(), containerBytes+m.Pinned, m.Cold
 	switch {
 	case z.Bytes <= MaxWhole && !o.FieldsExpire():
-		z.weighWhole(z.Bytes, containerBytes+cmp.Or(m.Flat, z.Bytes+elementsHeap(o.Kind, c.Size())+m.Extra))
+		heap := containerBytes + cmp.Or(m.Flat, z.Bytes+elementsHeap(o.Kind, c.Size())+m.Extra)
+		if o.Kind == Stream {
+			heap += m.Pinned // its groups
+		}
+		z.weighWhole(z.Bytes, heap)
 		z.warmOther = max(z.other-m.Cold, 0) // it may have been larger
 	case z.Bytes > maxUsed && (o.Kind == List || o.Kind == Stream):
 		z.warmQueues = m.Movable - m.Cold + m.Extra

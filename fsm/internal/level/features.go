@@ -108,6 +108,7 @@ var (
 	PagedKeys     = since(6, writes, "Keys move to disk too, so one whose value is short or may be on disk counts 10 bytes toward the pinned limit.")
 
 	RepeatedReads  = since(6, writes, "What a request reads counts toward its memory once that is more than all data, since the same data may be loaded again and again.")
+	CappedWrites   = since(6, writes, "An entry that XADD adds counts toward the allowance of disk space, even if the command trims as much.")
 	OmittedKeys    = since(6, writes, "A standby leaves out the same empty values of classic commands as its full primary.")
 	PartialDigests = since(6, nodes, "With over a million keys, each round of the audit compares a part of them.")
 

@@ -145,6 +145,9 @@ func xadd(tx *exec.Tx, args [][]byte) resp.Value {
 	propagateEntry(tx, args[1], s, id, &opt)
 	tx.Notify(notify.Stream, "xadd", args[1])
 	if opt.trim.run(tx, s) > 0 {
+		if tx.Has(level.CappedWrites) {
+			tx.Keyspace().NoteAdded(value.Overhead + limits.ArgBytes(opt.fields))
+		}
 		propagateTrim(tx, args[1], s, &opt.trim)
 		tx.Notify(notify.Stream, "xtrim", args[1])
 	}
