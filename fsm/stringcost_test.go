@@ -108,6 +108,7 @@ func intset(n int) []byte {
 // refused as ever, at level 0.
 func TestStringsCost(t *testing.T) {
 	m := fsmtest.New(t).LeastWorkLimit()
+	m.Set("work-memory", "4gb") // each source of BITOP counts, although they are the same
 	fillCostly(m)
 	odd := fsmtest.EncodedObject(fsmtest.StoreOf(m.State).Keys.DBs.At(0).Get([]byte("odd")))
 	for what, words := range costly() {
