@@ -232,11 +232,12 @@ func TestHeldStrings(t *testing.T) {
 	}
 	expectLimit(t, write, cold, 80, errWorkMemory(80*mb), hold)
 	expectLimit(t, concurrent, cold, 80/2/concurrent.Peers, TooLarge, hold)
+	// One copy of data that fit into memory is free.
+	expectLimit(t, write, dataOf(200*mb, settings.NodeMemory, "1gb", "work-memory", "80mb"), 200+holdSlack/mb, errWorkMemory(80*mb), hold)
 	for name, f := range map[string]func(b *Budget){
 		"one string of any size": func(b *Budget) { b.Hold(500 * mb) },
 		"after a release":        func(b *Budget) { hold(b, 80); b.Release(); hold(b, 80) },
 		"one at a time":          func(b *Budget) { b.HoldBriefly(70 * mb); b.HoldBriefly(70 * mb) },
-		"of resident data":       func(b *Budget) { b.Init(dataOf(200*mb, settings.NodeMemory, "1gb")); b.BeginRequest(); hold(b, 9000) },
 	} {
 		if got := ending(func() { f(begin(write, cold)) }); got != "" {
 			t.Errorf("%s: %s", name, got)
