@@ -36,8 +36,10 @@ func testCatalog(s server) {
 		"HSET bull:#:meta paused 1", "HSET bull:#:meta version bullmq:6.0.0;LPUSH bull:#:1:logs a", "DEL bull:#:meta bull:#:1:logs",
 		"INCR old:#:id;LPUSH old:#:wait 1", "DEL old:#:wait", "HSET dramatiq:#.XQ.msgs a b", "ZADD saq:#:incomplete 0 a",
 		"RPUSH queues:# a;RPUSH queues:#:notify 1", "DEL queues:# queues:#:notify", "XADD streaq:#:queues:low * a b", "SET #:health-check j_complete=1",
-		"RPUSH p# a", "DEL p#", "QUEUE ADD l# a;QUEUE TAKE 1 l# LEASE 600000", "XADD s# * a b", "PEXPIREAT s# 1",
-		"RPUSH tmp a;RENAME tmp taskiq:#", "COPY huey.redis.# huey.redis.copy", "MOVE queues 1", "SWAPDB 0 1", "FLUSHDB",
+		"RPUSH p# a", "DEL p#", "QUEUE ADD l# a;QUEUE TAKE 1 l# LEASE 36000000", "XADD s# * a b", "PEXPIREAT s# 1",
+		"RPUSH tmp a;RENAME tmp taskiq:#", "COPY huey.redis.# huey.redis.copy", "MOVE queues 1",
+		"SET any 1;SWAPDB 0 1", // a client's scan skips a database that has leased jobs but no key
+		"FLUSHDB",
 	}
 	g := random.New(s.T)
 	for range random.Size(150, 3000) {

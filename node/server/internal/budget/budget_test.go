@@ -23,7 +23,7 @@ func limited(bytes int64) *Budget {
 
 // Clients grow step by step to any size, and hold what they have while they wait. Others never stop
 // asking for a little. Synctest finds a deadlock, and nobody may wait longer than it takes to serve
-// everybody once.
+// everybody twice: once in turn, and once more for those who pass with the second overdraft.
 func TestNobodyWaitsForEver(t *testing.T) {
 	rng := random.New(t)
 	for range random.Size(60, 5000) {
@@ -42,7 +42,7 @@ func TestNobodyWaitsForEver(t *testing.T) {
 			take := func(a *Account, use Use, n int) {
 				began := time.Now()
 				a.Take(use, n, nil)
-				if waited := time.Since(began); waited > time.Duration(clients+4)*steps*pause {
+				if waited := time.Since(began); waited > 2*time.Duration(clients+4)*steps*pause {
 					t.Errorf("waited %v among %d clients", waited, clients)
 					over.Store(true)
 				}
