@@ -37,22 +37,23 @@ func (d *drain) handedOut(jobs int) {
 func (d *drain) run(ctx context.Context, conns *client.Registry) {
 	d.on.Store(true)
 	began := time.Now().UnixMilli()
-	reads, lastRead := conns.Counts.Reads.Load(), time.Time{} // also of connections that have come and gone
-	for {
+	reads := conns.Counts.Reads.Load() // also of connections that have come and gone
+	// Silence is counted in polls, so that a pause of this process is not held against the clients.
+	for silence := time.Duration(0); ; silence += drainPoll {
 		if now := conns.Counts.Reads.Load(); now != reads {
-			reads, lastRead = now, time.Now()
+			reads, silence = now, 0
 		}
-		busy, popping := time.Since(lastRead) < drainQuiet, false
+		popping := false
 		for _, c := range conns.List() {
 			switch b := c.Blocked.Load(); {
 			case b != nil && b.Row != nil && b.Row.TakesJob:
 				c.Leave()
-			case b == nil:
-				running, heard := c.Gauges.Args.Load() > 0, c.Gauges.Active.Load()
-				busy = busy || running || time.Since(time.UnixMilli(heard)) < drainQuiet
-				popping = popping || running && heard <= began && mayBringJobs(c.Gauges.Last.Load())
+			case b == nil && c.Gauges.Args.Load() > 0:
+				silence = 0 // it waits for a reply
+				popping = popping || c.Gauges.Active.Load() <= began && mayBringJobs(c.Gauges.Last.Load())
 			}
 		}
+		busy := silence < drainQuiet
 		owed := time.Now().UnixMilli() < d.until.Load()
 		if !popping && !(busy && owed) || task.Sleep(ctx, drainPoll) != nil {
 			return

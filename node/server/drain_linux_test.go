@@ -45,6 +45,44 @@ func TestDrainServesScheduler(t *testing.T) {
 	}
 }
 
+// A client that waits for the log is not silent, however long that takes. Its quiet time begins with the reply.
+func TestDrainOutlastsSlowWrite(t *testing.T) {
+	t.Parallel()
+	w := newWorkplace(t, path{}, Options{})
+	w.admin.value("RPUSH due" + strings.Repeat(" job", 1000))
+	k := w.connect()
+	k.value(takeDue)
+	release := w.holdWrites()
+	k.send("LPUSH jobs job\r\n")
+	drained := w.beginDrain(t.Context())
+	time.Sleep(2 * drainQuiet)
+	released := time.Now()
+	release()
+	k.expect(":1\r\n")
+	<-drained
+	if quiet := time.Since(released); quiet < drainQuiet/2 {
+		t.Errorf("the drain ended %v after the reply", quiet)
+	}
+}
+
+// A scheduler that connects anew for each job may have no connection when the drain begins.
+func TestDrainBeginsBetweenConnections(t *testing.T) {
+	t.Parallel()
+	w := newWorkplace(t, path{}, Options{})
+	w.admin.value("RPUSH due" + strings.Repeat(" job", 1000))
+	w.connect().value(takeDue)
+	time.Sleep(drainQuiet)
+	k := w.connect()
+	k.ask("LPUSH jobs job", ":1\r\n")
+	k.Close()
+	eventually(t, "the end of the connection", func() bool { return len(w.conns.List()) == 2 })
+	began := time.Now()
+	<-w.beginDrain(t.Context())
+	if quiet := time.Since(began); quiet < drainQuiet/2 {
+		t.Errorf("the drain ended after %v", quiet)
+	}
+}
+
 func TestDrainHandsOutNoJobs(t *testing.T) {
 	t.Parallel()
 	w := newWorkplace(t, path{}, Options{})
