@@ -31,6 +31,7 @@ const (
 	saysExpired  = "An `expired` event comes shortly after the deadline"
 	saysMiss     = "key-miss events may differ in order and number, and also in their keys if it fails"
 	saysScores   = "-0 is stored as 0, and ZSCAN shows the fewest digits. Where two such texts mean the same number, the last digit may differ"
+	saysDistance = "**STOREDIST** stores the same distance on every machine"
 	saysErrors   = "may quote more or less of an argument that is long or has a zero byte, and describe a script's syntax error in other words"
 	saysGeoName  = "Those of GEOSEARCH name the command in upper case"
 	saysBitField = "if BITFIELD extends a string without setting a field"
@@ -117,7 +118,7 @@ func TestAllowancesAreDocumented(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	quotes := []string{saysPFCount, saysExpired, saysMiss, saysSwap, saysSaturate, saysIndex, saysBitField, saysDigest, saysScores, saysErrors}
+	quotes := []string{saysPFCount, saysExpired, saysMiss, saysSwap, saysSaturate, saysIndex, saysBitField, saysDigest, saysScores, saysDistance, saysErrors}
 	for _, a := range slices.Concat(allowances, errorAllowances) {
 		quotes = append(quotes, a.says)
 	}
@@ -172,10 +173,10 @@ func cleanup(name string, args []string) [][]string {
 	case name == "SPOP" && len(args) > 1, // saysRandom
 		name == "PFCOUNT" && len(args) == 2: // saysPFCount
 		return [][]string{{"DEL", args[1]}}
-	case name == "GEOSEARCHSTORE" && has(args, "COUNT"): // saysOrder
+	case name == "GEOSEARCHSTORE" && has(args, "COUNT", "STOREDIST"): // saysOrder, saysDistance
 		return [][]string{{"DEL", args[1]}}
 	case name == "SORT" && (sortsFreely(args) || has(args, "ALPHA")), // saysOrder, saysAlpha
-		strings.HasPrefix(name, "GEORADIUS") && has(args, "COUNT"): // saysOrder
+		strings.HasPrefix(name, "GEORADIUS") && has(args, "COUNT", "STOREDIST"): // saysOrder, saysDistance
 		for i := len(args) - 2; i > 1; i-- {
 			if has(args[i:i+1], "STORE", "STOREDIST") {
 				return [][]string{{"DEL", args[i+1]}}

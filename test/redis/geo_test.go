@@ -4,8 +4,12 @@ package redis
 
 import (
 	"fmt"
+	"math"
+	"math/rand/v2"
 	"strconv"
 	"testing"
+
+	"github.com/trivetdb/trivet/fsm"
 )
 
 // Positions all over the world, and some close together. Scores that are
@@ -54,6 +58,32 @@ func TestGeoAtRandom(t *testing.T) {
 		}
 		return words
 	})
+}
+
+// The other comparisons delete what STOREDIST has stored: saysDistance.
+func TestStoredDistances(t *testing.T) {
+	r, st := startRedis(t), &state{State: fsm.NewStateAt(fsm.NewestLevel)}
+	d := drawer{rand.New(rand.NewPCG(*seed, 0))}
+	for range 2000 {
+		lon, lat, unit := d.lon(), d.lat(), d.unit()
+		search := []string{"GEOSEARCHSTORE", "c", "a", "FROMLONLAT", lon, lat, "BYRADIUS", "1e8", unit, "STOREDIST"}
+		if d.IntN(2) == 0 {
+			search = []string{"GEORADIUS", "a", lon, lat, "1e8", unit, "STOREDIST", "c"}
+		}
+		add := []string{"GEOADD", "a", d.lon(), d.lat(), "p"}
+		for _, words := range [][]string{add, search} {
+			r.do(words...)
+			st.do(t, words)
+		}
+		score := []string{"ZSCORE", "c", "p"}
+		want, err := strconv.ParseFloat(r.do(score...).Str, 64)
+		if err != nil {
+			t.Fatalf("%q, %q: Redis has stored no distance: %v", add, search, err)
+		}
+		if got := st.do(t, score).Float(); math.Abs(got-want) > 1e-12*want {
+			t.Fatalf("%q, %q: stored %v, want %v", add, search, got, want)
+		}
+	}
 }
 
 func (d drawer) place() string { return "p" + itoa(d.IntN(60)) }
