@@ -7,9 +7,12 @@ from app import add, done, double, flaky, later
 from dramatiq import group, pipeline
 from redis.exceptions import RedisError
 
+# Milliseconds of one wait for a result. redis-py gives up on a reply after 5 s.
+WAIT = 2000
+
 
 def result(job, handle, want):
-    ledger.await_result(job, lambda: handle.get_result(block=True, timeout=20000), want, RedisError)
+    ledger.await_result(job, lambda: handle.get_result(block=True, timeout=WAIT), want, RedisError)
 
 
 def plain(job):
@@ -46,7 +49,7 @@ def grouped(job):
         together.add_completion_callback(done.message(job + '.done'))
         return together.run()
     job, handle = ledger.make(job, enqueue, ('.0', '.1', '.2', '.done'))
-    ledger.await_result(job, lambda: list(handle.get_results(block=True, timeout=20000)), [0, 2, 4], RedisError)
+    ledger.await_result(job, lambda: list(handle.get_results(block=True, timeout=WAIT)), [0, 2, 4], RedisError)
 
 
 ledger.produce({3: retried, 7: put_off, 11: grouped, 13: with_result, 19: piped, 23: retried,
