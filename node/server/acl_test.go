@@ -274,7 +274,7 @@ func TestPermissionOfTheBlocked(t *testing.T) {
 	root.ask("ACL SETUSER joe -blpop", "+OK\r\n")
 	root.ask("RPUSH l a", ":1\r\n")
 	joe.expect(noCommand("joe", "blpop"))
-	root.ask("LLEN l", ":1\r\n")
+	eventually(t, "the job is back", func() bool { return root.value("LLEN l").Int == 1 })
 }
 
 // A node that was started may have users of long ago. What changes data waits
